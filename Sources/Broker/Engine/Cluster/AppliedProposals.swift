@@ -20,8 +20,8 @@ struct AppliedProposals: Hashable {
 
     init(_ origins: [Origin] = []) { self.origins = origins.sorted { $0.node < $1.node } }
 
-    /// Notes a proposal before it is applied. Returns false if it must not be applied: it was applied before, or its
-    /// node no longer waits for it.
+    /// Records a committed proposal, and returns whether to apply it. Returns false if it was applied before, or if its
+    /// node no longer waits for it because the node has restarted or given up.
     mutating func admit(_ proposal: MetadataProposal) -> Bool {
         guard let index = origins.firstIndex(where: { $0.node == proposal.node }) else {
             origins.append(
@@ -31,7 +31,8 @@ struct AppliedProposals: Hashable {
             origins.sort { $0.node < $1.node }
             return true
         }
-        guard proposal.incarnation >= origins[index].incarnation else { return false }
+        let isFromEarlierIncarnation = proposal.incarnation < origins[index].incarnation
+        guard !isFromEarlierIncarnation else { return false }
         if proposal.incarnation > origins[index].incarnation {
             // The node has restarted, so its proposal numbers start over.
             origins[index] = Origin(node: proposal.node, incarnation: proposal.incarnation, floor: 0, numbers: [])
@@ -44,6 +45,7 @@ struct AppliedProposals: Hashable {
 
     /// Adds a proposal's number to its origin, and drops the numbers that the node no longer waits for.
     private mutating func record(_ proposal: MetadataProposal, at index: Int) {
+        // The floor never falls, and never rises above the proposal that is being recorded.
         origins[index].floor = max(origins[index].floor, min(proposal.floor, proposal.number))
         let floor = origins[index].floor
         origins[index].numbers.removeAll { $0 < floor }
@@ -57,7 +59,8 @@ struct AppliedProposals: Hashable {
         origins.contains { $0.node == home.node && $0.incarnation == home.incarnation }
     }
 
-    /// Whether a proposal has been applied. Valid only while its node still waits for it.
+    /// Whether a proposal has been applied. Ask only about a proposal that its node still waits for, because the
+    /// numbers of older proposals are forgotten.
     func contains(node: UInt32, incarnation: UInt64, number: UInt64) -> Bool {
         origins.contains { $0.node == node && $0.incarnation == incarnation && $0.numbers.contains(number) }
     }

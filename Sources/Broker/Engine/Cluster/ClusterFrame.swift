@@ -14,7 +14,7 @@ struct ClusterFrame {
         ///     0   sender           4 bytes
         ///     4   receiver         4 bytes
         ///     8   incarnation      8 bytes   of the sender
-        ///     16  heard            8 bytes   the receiver's incarnation that the sender hears
+        ///     16  heard            8 bytes   the receiver's incarnation, as far as the sender has heard
         ///     24  nodes            4 bytes each   those that are up for the sender
         case heartbeat = 1
         /// A message of a Raft group, in the encoding of `RaftMessage`.
@@ -23,7 +23,8 @@ struct ClusterFrame {
         case proposal = 3
         /// Reports that the Raft member which the receiver addressed no longer exists on the sender; see `MemberLoss`.
         case memberLost = 8
-        /// Announces that the sender serves clients and has applied the metadata up to the index in the group field.
+        /// Announces that the sender serves clients, and how far it has applied the metadata log. The group field holds
+        /// that index.
         case metadataApplied = 9
         /// Reports how many connections or channels a vhost or a user has on the sender. The group field holds the
         /// count. The payload is one byte for the `ClientCounts.Kind`, followed by the name of the vhost or user.

@@ -50,7 +50,9 @@ extension PeerHeartbeat {
     /// Reads from a heartbeat frame which nodes its sender considers up.
     static func upNodes(_ payload: UnsafeRawBufferPointer) -> [UInt32] {
         var reader = ByteReader(payload, at: fixedBytes)
-        return Array(AnyIterator { reader.uint32() })
+        var nodes: [UInt32] = []
+        while let node = reader.uint32() { nodes.append(node) }
+        return nodes
     }
 
     /// Reads the payload of a heartbeat frame; nil if the payload is malformed.

@@ -80,7 +80,11 @@ final class ClusterMember {
         }
     }
 
+    /// Passes a frame to the part of the node that it is for. Every valid frame also tells `monitor` that the peer is
+    /// alive.
+    /// - Throws: If the frame is malformed, or names a sender other than `peer`.
     private func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        // Any frame but a heartbeat may change how much memory is in use, which the memory checks must know.
         if frame.kind != .heartbeat { node.alarms.noteWork() }
         switch frame.kind {
         case .heartbeat:
@@ -127,6 +131,7 @@ final class ClusterMember {
         }
     }
 
+    /// Passes a peer's request to send a consumer's deliveries again to this node's member of the quorum queue.
     private func receiveQuorumResume(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
         monitor.heard(from: peer)
@@ -136,6 +141,7 @@ final class ClusterMember {
         member.resume(resume)
     }
 
+    /// Passes a peer's batch of commands to this node's member of the quorum queue.
     private func receiveQuorumCommands(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
         monitor.heard(from: peer)
@@ -156,18 +162,21 @@ final class ClusterMember {
     func linkOpened(_ peer: UInt32) { monitor.linkOpened(peer, into: &peerOutput) }
 
     /// Called when a peer has shut down gracefully and closed its links.
-    func stopped(_ peer: UInt32) {
+    func peerStopped(_ peer: UInt32) {
         if let home = upHomes.first(where: { $0.node == peer }) { mirrors.stopping(home) }
         linkReset(peer)
     }
 
+    /// Called when the link to a peer was lost, or carried malformed bytes. Discards the unsent frames, and tells the
+    /// rest of the node if the peer now counts as down.
     func linkReset(_ peer: UInt32) {
-        if let place = links.firstIndex(where: { $0.peer == peer }) { links[place].reset() }
+        if let index = links.firstIndex(where: { $0.peer == peer }) { links[index].reset() }
         monitor.linkReset(peer, into: &peerOutput)
         handlePeerEvents()
     }
 
-    /// Reports which nodes came up or went down, before any later message is handled.
+    /// Tells the rest of the node which peers `monitor` has seen come up or go down. This must happen before any later
+    /// message is handled.
     private func handlePeerEvents() {
         let events = peerOutput.events
         peerOutput.events.removeAll(keepingCapacity: true)
@@ -182,11 +191,14 @@ final class ClusterMember {
         if !events.isEmpty { checkMajority() }
     }
 
+    /// Records that a peer can be reached, and tells every part of the node that talks to peers, so that each can send
+    /// what the peer has missed.
     private func handlePeerUp(_ peer: UInt32, incarnation: UInt64) {
         node.replicas.peerUp(peer, incarnation: incarnation)
         metadata.peerUp(peer)
         node.quorum.peerUp(peer)
         node.clientCounts.peerUp()
+        // Outboxes may have been waiting for a queue on this peer.
         node.rollForward.scheduleAll()
         downNodeChecks.removeAll { $0.peer == peer }
         upHomes.removeAll { $0.node == peer }
@@ -197,6 +209,7 @@ final class ClusterMember {
         mirrors.peerUp(peer)
     }
 
+    /// Records that a peer can no longer be reached, and tells every part of the node that may be waiting for it.
     private func handlePeerDown(_ peer: UInt32) {
         node.replicas.peerDown(peer)
         node.quorum.peerDown(peer)
@@ -214,11 +227,13 @@ final class ClusterMember {
     /// Whether a node is up and receives this node's heartbeats. This node itself always counts as up.
     func isUp(_ peer: UInt32) -> Bool { peer == configuration.node || monitor.isUp(peer) }
 
+    /// Adds a frame to the link to a peer; does nothing if there is no such peer. `payload` appends the frame's
+    /// payload. What `group` holds depends on the `kind`.
     func write(
-        _ kind: ClusterFrame.Kind, _ number: UInt64, to peer: UInt32, _ payload: (inout [UInt8]) -> Void
+        _ kind: ClusterFrame.Kind, _ group: UInt64, to peer: UInt32, _ payload: (inout [UInt8]) -> Void
     ) {
-        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
-        links[place].write(kind, group: number, payload)
+        guard let index = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[index].write(kind, group: group, payload)
     }
 
     /// Sends the frames of relays and mirrors at the end of a tick.
@@ -226,7 +241,7 @@ final class ClusterMember {
         guard node.store.failure == nil else { return }
         mirrors.send()
         relays.send()
-        for place in links.indices { links[place].flush(configuration.transport) }
+        for index in links.indices { links[index].flush(configuration.transport) }
     }
 
     /// Sends the remaining frames when the node stops.
@@ -241,24 +256,26 @@ final class ClusterMember {
     var peersUp: [UInt32] { monitor.upNodes }
 
     func send(_ message: RaftMessage) {
-        guard let place = links.firstIndex(where: { $0.peer == message.to.node }) else { return }
-        links[place].write(.raft, group: message.group) { message.encode(into: &$0) }
+        guard let index = links.firstIndex(where: { $0.peer == message.to.node }) else { return }
+        links[index].write(.raft, group: message.group) { message.encode(into: &$0) }
     }
 
     /// Sends a frame to another node; does nothing if there is no such node.
     func send(_ payload: [UInt8], _ kind: ClusterFrame.Kind, group: UInt64, to peer: UInt32) {
-        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
-        links[place].write(kind, group: group) { $0 += payload }
+        guard let index = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[index].write(kind, group: group) { $0 += payload }
     }
 
+    /// Sends an encoded metadata proposal to `peer`, the node of the metadata leader.
     func forward(_ proposal: [UInt8], to peer: UInt32) {
-        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
-        links[place].write(.proposal, group: RaftRecord.metadata) { $0 += proposal }
+        guard let index = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[index].write(.proposal, group: RaftRecord.metadata) { $0 += proposal }
     }
 
     // MARK: Ticks
 
-    /// Does the work that is due, and sends the gathered frames. A node whose disk has failed sends nothing.
+    /// Does the cluster's share of a tick: checks which peers are up, advances the Raft groups, mirrors and relays, and
+    /// then sends the gathered frames. A node whose disk has failed does nothing.
     func advance() {
         guard node.store.failure == nil else { return }
         if let due = monitor.nextDeadline, due <= node.now.nanoseconds {
@@ -270,18 +287,19 @@ final class ClusterMember {
         metadata.advance()
         node.replicas.advance(now: node.now.nanoseconds)
         mirrors.advance()
+        // The Raft groups may just have applied metadata that the relays were waiting for.
         relays.metadataAdvanced()
         relays.attachConsumers()
         writeHeartbeats()
         sendClientCounts(of: node)
         announceAppliedIndex()
-        for place in links.indices { links[place].flush(configuration.transport) }
+        for index in links.indices { links[index].flush(configuration.transport) }
     }
 
     private func writeHeartbeats() {
         for heartbeat in peerOutput.heartbeats {
-            guard let place = links.firstIndex(where: { $0.peer == heartbeat.to }) else { continue }
-            links[place].write(heartbeat, upNodes: peersUp)
+            guard let index = links.firstIndex(where: { $0.peer == heartbeat.to }) else { continue }
+            links[index].write(heartbeat, upNodes: peersUp)
         }
         peerOutput.removeAll()
     }
@@ -289,6 +307,7 @@ final class ClusterMember {
     /// Announces the metadata index that this node's clients can see. The other nodes do not confirm a change to their
     /// clients until this node has announced that it has applied the change.
     private func announceAppliedIndex() {
+        // A policy that is still being rolled out has not reached all queues, so it does not count as applied yet.
         guard isServing, announcedIndex != node.topology.index, !node.policyRollout.isRunning else { return }
         announcedIndex = node.topology.index
         for home in upHomes { write(.metadataApplied, announcedIndex, to: home.node) { _ in } }
@@ -314,6 +333,7 @@ final class ClusterMember {
 
     // MARK: Nodes that are down
 
+    /// Schedules `checkDownNodes` to look at a peer once it has been down for `Limits.nodeDownMilliseconds`.
     private func scheduleDownNodeCheck(of peer: UInt32) {
         downNodeChecks.removeAll { $0.peer == peer }
         downNodeChecks.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
@@ -323,10 +343,11 @@ final class ClusterMember {
     /// node that some other node can still reach does not count as down: only one link has failed, and the node keeps
     /// serving its clients.
     private func checkDownNodes() {
-        for place in downNodeChecks.indices where downNodeChecks[place].at <= node.now.nanoseconds {
-            downNodeChecks[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
+        for index in downNodeChecks.indices where downNodeChecks[index].at <= node.now.nanoseconds {
+            // Every node repeats the check until the peer is back, because any node may become the leader.
+            downNodeChecks[index].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
             guard isServing, metadata.group.role == .leader else { continue }
-            let peer = downNodeChecks[place].peer
+            let peer = downNodeChecks[index].peer
             let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node, default: []].contains(peer) }
             guard !isReachableByOthers, let home = node.lastTransientHome(on: peer) else { continue }
             metadata.proposeNodeDown(home)
@@ -335,21 +356,29 @@ final class ClusterMember {
 
     // MARK: Catching up
 
-    /// Called when the metadata has caught up. Starts serving clients, restores the recovered messages to the queues
-    /// that are led or mirrored here, and discards the other recovered messages.
+    /// Called when the metadata has caught up, so that the node knows which queues exist. Starts its members of quorum
+    /// queues, and starts serving clients if it reaches a majority.
     func caughtUp() {
+        // Without clients to delay, the policies can be applied to all queues at once.
         if !isServing { node.policyRollout.finish(in: node) }
         node.joinQuorumQueues()
+        // The cluster now knows of any loss of data, and joining has marked the affected quorum members as lost.
         metadata.hasLostData = false
         if metadata.replica.areOthersLost { metadata.replica.clearOthersLost() }
-        guard !isServing, hasMajority else { return }
+        if !isServing, hasMajority { startServing() }
+    }
+
+    /// Opens the node to clients, and resumes the work that had to wait for up-to-date metadata.
+    private func startServing() {
         isServing = true
         hasServed = true
         node.report(.serves(true))
+        // The time in which clients could not use this node must not count towards the expiry of its queues.
         node.restartLifetimes()
         restoreRecoveredMessages()
         mirrors.caughtUp()
         node.rollForward.scheduleAll()
+        // Unused journal segments can only be freed once the recovered messages are back in their queues.
         node.store.space.reclaimAfterStart()
     }
 
@@ -359,6 +388,7 @@ final class ClusterMember {
         return mirroring.isMirror(configuration.node)
     }
 
+    /// Puts the messages from the journal back into the queues that are led or mirrored here, and discards the others.
     private func restoreRecoveredMessages() {
         for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
             let queue = node.queue(id: id)

@@ -28,15 +28,20 @@ enum MetadataCommand {
 ///     mirrors            kind 1 | changes 4, each a `MirrorChange`
 extension MetadataCommand {
     private enum Kind: UInt8 {
-        case change = 1, nodeStarted, nodeDown, nodeStartedAnew, mirrors = 16
+        case change = 1
+        case nodeStarted = 2
+        case nodeDown = 3
+        case nodeStartedWithDataLoss = 4
+        case mirrors = 16
     }
 
-    /// - Parameter index: The index of the change in the log, for a snapshot; 0 for a log entry, which has its own.
+    /// Encodes the command for the log or for a snapshot.
+    /// - Parameter index: For a snapshot, the log index of the change. A log entry has its own index, so it passes 0.
     func encoded(index: UInt64 = 0) -> [UInt8] {
         var writer = WireWriter()
         switch self {
         case .nodeStarted(let up, let hasLostData):
-            writer.write((hasLostData ? Kind.nodeStartedAnew : .nodeStarted).rawValue)
+            writer.write((hasLostData ? Kind.nodeStartedWithDataLoss : .nodeStarted).rawValue)
             QueueHome.encode(up, into: &writer)
         case .nodeDown(let home):
             writer.write(Kind.nodeDown.rawValue)
@@ -53,6 +58,7 @@ extension MetadataCommand {
         return Array(writer.bytes)
     }
 
+    /// Writes a change as a `TopologyRecord`, followed by the fields that only a cluster needs.
     private static func encode(_ change: TopologyChange, index: UInt64, into writer: inout WireWriter) {
         TopologyRecord.encode(change, index: index).withUnsafeBytes { writer.write($0) }
         switch change {
@@ -83,7 +89,7 @@ extension MetadataCommand {
         let firstByte = bytes.first { _ in true }
         return switch firstByte.flatMap(Kind.init(rawValue:)) {
         case .nodeStarted: false
-        case .nodeStartedAnew: true
+        case .nodeStartedWithDataLoss: true
         default: nil
         }
     }
@@ -107,10 +113,10 @@ extension MetadataCommand {
             command = .mirrors(changes)
         case .nodeDown:
             command = .nodeDown(try QueueHome(from: &reader))
-        case .nodeStarted, .nodeStartedAnew:
+        case .nodeStarted, .nodeStartedWithDataLoss:
             // Earlier versions did not write which nodes were up.
             let upHomes = reader.remaining == 0 ? [] : try QueueHome.list(from: &reader)
-            command = .nodeStarted(up: upHomes, hasLostData: kind == .nodeStartedAnew)
+            command = .nodeStarted(up: upHomes, hasLostData: kind == .nodeStartedWithDataLoss)
         }
         guard reader.remaining == 0 else { throw .malformed }
         return (index, command)
@@ -144,10 +150,10 @@ extension MetadataCommand {
         }
         for _ in 0..<(try reader.readUInt8()) { settings.members.append(try reader.readUInt32()) }
         settings.mirrors = try QueueHome.list(from: &reader)
-        // The members must be ascending node numbers without duplicates, and no more than a Raft group allows.
-        guard settings.members.count <= Membership.maxMembers, settings.members.first != 0,
-            zip(settings.members, settings.members.dropFirst()).allSatisfy({ $0 < $1 })
-        else { throw .malformed }
+        let members = settings.members
+        let areAscending = zip(members, members.dropFirst()).allSatisfy { $0 < $1 }
+        // The members are node numbers, which start at 1.
+        guard areAscending, members.first != 0, members.count <= Membership.maxMembers else { throw .malformed }
     }
 }
 

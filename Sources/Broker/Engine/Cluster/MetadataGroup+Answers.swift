@@ -11,18 +11,18 @@ extension MetadataGroup {
         /// The metadata index that the other nodes must have applied.
         let index: UInt64
         /// The time at which the answer is sent even if some nodes have not applied `index`, in nanoseconds.
-        let limit: UInt64
+        let deadline: UInt64
     }
 
     /// Answers a request once all nodes that serve clients have applied the metadata up to an index. Answers keep their
     /// order.
     func sendAnswer(to origin: Origin, _ answer: NodeAnswer, onceAppliedTo index: UInt64) {
         let deadline = node.now.nanoseconds + Limits.pendingAnswerMilliseconds * 1_000_000
-        pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, limit: deadline))
+        pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, deadline: deadline))
         sendReadyAnswers()
     }
 
-    /// Answers a request that has changed nothing, after the answers before it.
+    /// Answers a request that has changed nothing. It waits only for earlier answers, so that answers keep their order.
     func sendAnswer(to origin: Origin, _ answer: NodeAnswer) {
         sendAnswer(to: origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
     }
@@ -33,6 +33,7 @@ extension MetadataGroup {
         sendReadyAnswers()
     }
 
+    /// Called when a peer has gone down. Answers no longer wait for it.
     func peerDown(_ peer: UInt32) {
         appliedByPeers[peer] = nil
         sendReadyAnswers()
@@ -50,7 +51,7 @@ extension MetadataGroup {
     /// Once the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change.
     /// Answers wait for such a node again after it has reported a new index.
     func stopWaitingForSlowPeers() {
-        guard let oldestAnswer = pendingAnswers.first, oldestAnswer.limit <= node.now.nanoseconds else { return }
+        guard let oldestAnswer = pendingAnswers.first, oldestAnswer.deadline <= node.now.nanoseconds else { return }
         // order-free: each node is kept or dropped independently.
         appliedByPeers = appliedByPeers.filter { $0.value >= oldestAnswer.index }
         sendReadyAnswers()

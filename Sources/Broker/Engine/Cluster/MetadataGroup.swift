@@ -20,7 +20,7 @@ final class MetadataGroup: ReplicatedMachine {
         let proposedAt: UInt64
         /// The id of the unused queue that the proposal deletes, if any. The proposal is dropped if the queue is used
         /// again.
-        let unused: UInt64?
+        let unusedQueue: UInt64?
         /// When to send it to the leader again, or nil if the current leader has not received it.
         var retryAt: UInt64?
     }
@@ -60,6 +60,9 @@ final class MetadataGroup: ReplicatedMachine {
         Membership(voters: (1...UInt32(configuration.names.count)).map { MemberID(node: $0) })
     }
 
+    /// Replaces this node's member of the group with one that starts from `stored`. `member` defaults to the identity
+    /// that the node had when the cluster was formed. `floor` is the first journal segment that may hold the member's
+    /// records.
     private func join(_ stored: StoredState, as member: MemberID? = nil, floor: UInt64? = nil) {
         if let replica { node.replicas.remove(replica) }
         replica = RaftReplica(
@@ -74,10 +77,15 @@ final class MetadataGroup: ReplicatedMachine {
     /// Restarts the member from its records in the journal; throws if they are incomplete.
     func restart(_ stored: StoredGroup) throws(GroupUnreadable) {
         guard !stored.isLost else { return markLost(areOthersLost: stored.areOthersLost) }
+        // A member that was added later learns the membership from the leader.
         let initialMembership = stored.isNewcomer ? .none : Self.voters(configuration)
         let state = try stored.state(beginning: initialMembership)
-        if let (_, bytes) = stored.snapshot, (try? restore(bytes)) == nil {
-            throw GroupUnreadable("the snapshot cannot be read")
+        if let snapshot = stored.snapshot {
+            do throws(SnapshotUnreadable) {
+                try restore(snapshot.bytes)
+            } catch {
+                throw GroupUnreadable("the snapshot cannot be read")
+            }
         }
         join(state, as: stored.member(on: configuration.node))
         replica.areOthersLost = stored.areOthersLost
@@ -92,8 +100,9 @@ final class MetadataGroup: ReplicatedMachine {
         replica.markLost()
     }
 
-    /// Starts a new, empty member here, with the identity that the leader has chosen.
+    /// Replaces a lost member with a new, empty one, which has the identity that the leader has chosen.
     func begin(as member: MemberID) {
+        // `join` creates a new replica, so carry this flag over.
         let areOthersLost = replica.areOthersLost
         join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
@@ -135,7 +144,7 @@ final class MetadataGroup: ReplicatedMachine {
             }
             change = .declareQueue(virtualHost: host, name: name, settings: settings)
         }
-        propose(.change(change), from: proposal.origin, purpose: change.purpose, unused: proposal.unused)
+        propose(.change(change), from: proposal.origin, purpose: change.purpose, unusedQueue: proposal.unused)
     }
 
     /// Proposes that a node is down. Unlike `nodeStarted`, this proposal times out, because the node may come back.
@@ -150,16 +159,17 @@ final class MetadataGroup: ReplicatedMachine {
     }
 
     /// Whether the deletion of an unused queue is proposed and not applied yet.
-    func isDeletionProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unused == queue } }
+    func isDeletionProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unusedQueue == queue } }
 
+    /// Adds a proposal to `outstanding`, from where it is sent to the leader. `Outstanding` explains the parameters.
     private func propose(
-        _ command: MetadataCommand, from origin: Origin, purpose: String, unused: UInt64? = nil
+        _ command: MetadataCommand, from origin: Origin, purpose: String, unusedQueue: UInt64? = nil
     ) {
         lastNumber += 1
         outstanding.append(
             Outstanding(
                 number: lastNumber, command: command.encoded(), origin: origin, purpose: purpose,
-                proposedAt: node.now.nanoseconds, unused: unused))
+                proposedAt: node.now.nanoseconds, unusedQueue: unusedQueue))
     }
 
     /// Sends the leader all proposals that it has not received yet, and repeats those that are not applied after a
@@ -168,14 +178,15 @@ final class MetadataGroup: ReplicatedMachine {
         guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
         dropObsoleteDeletions()
         let now = node.now.nanoseconds
+        // The lowest number that this node still waits for. All nodes may forget its proposals below that.
         let floor = outstanding.first?.number ?? 0
-        for place in outstanding.indices {
-            if let retryAt = outstanding[place].retryAt, retryAt > now { continue }
+        for position in outstanding.indices {
+            if let retryAt = outstanding[position].retryAt, retryAt > now { continue }
             let proposal = MetadataProposal(
-                node: configuration.node, incarnation: configuration.incarnation, number: outstanding[place].number,
+                node: configuration.node, incarnation: configuration.incarnation, number: outstanding[position].number,
                 floor: floor
-            ).encoded(outstanding[place].command)
-            outstanding[place].retryAt = now + Limits.proposalRetryMilliseconds * 1_000_000
+            ).encoded(outstanding[position].command)
+            outstanding[position].retryAt = now + Limits.proposalRetryMilliseconds * 1_000_000
             if replica.isLeader {
                 receiveForwarded(proposal)
             } else {
@@ -187,7 +198,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// Drops the proposals to delete an unused queue if the queue has been used again or is already gone.
     private func dropObsoleteDeletions() {
         outstanding.removeAll { proposal in
-            guard let queueID = proposal.unused else { return false }
+            guard let queueID = proposal.unusedQueue else { return false }
             guard let queue = node.queue(id: queueID) else { return true }
             return !queue.isUnusedTooLong
         }
@@ -235,8 +246,8 @@ final class MetadataGroup: ReplicatedMachine {
         }
     }
 
-    /// Answers the control plane's waiting requests after a disk failure. Clients find out when their connections
-    /// close.
+    /// Called after a disk failure. Sends the answers that wait for other nodes, and fails the proposals of the
+    /// management API and of periodic checks. AMQP clients get no answer, because their connections close.
     func abandon() {
         appliedByPeers = [:]
         sendReadyAnswers()
@@ -260,16 +271,18 @@ final class MetadataGroup: ReplicatedMachine {
         if replica.group.leader?.node == peer { resendProposals() }
     }
 
+    /// Makes all outstanding proposals due, so that the next flush sends them to the leader.
     private func resendProposals() {
-        for place in outstanding.indices { outstanding[place].retryAt = nil }
+        for position in outstanding.indices { outstanding[position].retryAt = nil }
         replica.wake()
     }
 
-    /// When the next proposal must be sent again or times out.
+    /// When the next answer or proposal times out, or a proposal must be sent, in nanoseconds; nil if nothing waits.
     var nextDeadline: UInt64? {
-        var earliest = pendingAnswers.first?.limit ?? .max
+        var earliest = pendingAnswers.first?.deadline ?? .max
         for proposal in outstanding {
             if let deadline = deadline(of: proposal) { earliest = min(earliest, deadline) }
+            // A proposal that the current leader has not received is due at once.
             if replica.group.leader != nil { earliest = min(earliest, proposal.retryAt ?? 0) }
         }
         return earliest == .max ? nil : earliest
@@ -285,13 +298,18 @@ final class MetadataGroup: ReplicatedMachine {
 
     // MARK: Applying
 
+    /// Applies a committed entry, unless it repeats a proposal that was applied before. If this node made the proposal,
+    /// it also answers the request behind it.
     func apply(_ entry: RaftEntry) {
         node.topology.move(to: entry.index)
         guard entry.kind == .command else { return }
         entry.payload.bytes.withUnsafeBytes { bytes in
             guard let proposal = MetadataProposal(bytes),
                 let command = try? MetadataCommand.decode(bytes.dropFirst(MetadataProposal.headerBytes)).command
-            else { return unreadable += 1 }
+            else {
+                unreadable += 1
+                return
+            }
             guard applied.admit(proposal) else { return }
             let answer = apply(command, of: proposal, at: entry.index)
             let isOwnProposal = proposal.node == configuration.node && proposal.incarnation == configuration.incarnation
@@ -305,8 +323,8 @@ final class MetadataGroup: ReplicatedMachine {
     private func answerOwnProposal(
         _ number: UInt64, _ command: MetadataCommand, with answer: NodeAnswer, at index: UInt64
     ) {
-        guard let place = outstanding.firstIndex(where: { $0.number == number }) else { return }
-        let origin = outstanding.remove(at: place).origin
+        guard let position = outstanding.firstIndex(where: { $0.number == number }) else { return }
+        let origin = outstanding.remove(at: position).origin
         // After a bind, the channel may handle further binds while the answer waits for the other nodes.
         var bindingChannel: Channel?
         if case .change(.bind) = command, case .channel(let reference) = origin {
@@ -317,6 +335,7 @@ final class MetadataGroup: ReplicatedMachine {
         bindingChannel?.handleHeldFrames()
     }
 
+    /// Changes this node's copy of the metadata, and returns the answer for the request behind the proposal.
     private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> NodeAnswer {
         defer { node.clearDeletedExchanges() }
         switch command {
@@ -324,6 +343,7 @@ final class MetadataGroup: ReplicatedMachine {
             return node.apply(change, index: index)
         case .nodeStarted(let up, let hasLostData):
             let startedHome = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
+            // Mirrors take over first, so that a mirrored transient queue is not removed with its old leader.
             node.mirrorsStarted(on: startedHome, up: up, hasLostData: hasLostData, at: index)
             node.removeTransientQueues(of: proposal.node, before: proposal.incarnation)
             node.policyRollout.endImports(of: proposal.node)
@@ -340,14 +360,17 @@ final class MetadataGroup: ReplicatedMachine {
 
     // MARK: Replication
 
+    /// Sends the proposals that are due. The leader also gives a vote to new members that have caught up.
     func prepareFlush() {
         sendDueProposals()
         if replica.isLeader { replica.promoteLearners() }
     }
 
+    /// Records the change on the timeline, has the placement of mirrors checked, and sends the outstanding proposals
+    /// again, because the old leader may have lost them.
     func leaderChanged() {
         if replica.group.leader == nil { leaderlessSince = node.now.nanoseconds }
-        record(replica.group.leader, term: replica.group.term)
+        recordLeaderChange(to: replica.group.leader, term: replica.group.term)
         node.cluster?.mirrors.scheduleReview()
         resendProposals()
     }
@@ -360,6 +383,7 @@ final class MetadataGroup: ReplicatedMachine {
         return entryCount > UInt64(configuration.snapshotEntries) && hasAppliedSinceSnapshot
     }
 
+    /// A quarter of a full log is kept after a snapshot, so that a slightly slow member does not need the snapshot.
     var entriesKept: UInt64 { UInt64(configuration.snapshotEntries / 4) }
     var snapshotBytes: Int { replica.snapshots.last?.bytes.count ?? 0 }
 
@@ -384,14 +408,13 @@ final class MetadataGroup: ReplicatedMachine {
     /// Fails this node's outstanding proposals that an installed snapshot already includes. A snapshot holds no
     /// answers, so their outcome is unknown here.
     private func failProposalsInSnapshot() {
-        if applied.contains(
-            node: configuration.node, incarnation: configuration.incarnation, number: startProposalNumber)
-        {
-            node.cluster?.caughtUp()
-        }
-        failProposals {
-            applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: $0.number)
-        }
+        // A snapshot that includes this node's `nodeStarted` has brought the node up to date.
+        if isOwnProposalApplied(startProposalNumber) { node.cluster?.caughtUp() }
+        failProposals { isOwnProposalApplied($0.number) }
+    }
+
+    private func isOwnProposalApplied(_ number: UInt64) -> Bool {
+        applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: number)
     }
 }
 

@@ -108,6 +108,7 @@ private struct SnapshotObjects {
             case .declareVirtualHost(let name): hostNames.insert(name.exact)
             case .declareExchange(let host, let name, let settings):
                 exchangesByHost[host, default: [:]][.exchange(name)] = settings
+            // A queue's id is the log index of its declaration.
             case .declareQueue: queueIDs.insert(index)
             case .bind(let host, let exchange, let binding):
                 bindingsByHost[host, default: [:]][.exchange(exchange), default: []].insert(binding)
@@ -123,7 +124,9 @@ private struct SnapshotObjects {
 extension Node {
     /// The changes that recreate the whole topology, in an order in which they can be applied.
     var wholeTopology: [IndexedChange] {
+        // Begin with the settings that belong to no vhost.
         var changes = settingChanges(of: nil)
+        // Every node starts with the vhost "/", so its absence must be stated.
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
         for host in topology.sortedVirtualHosts {
             changes += changesToRecreate(host)
@@ -146,6 +149,7 @@ extension Node {
                 virtualHost: host.name, name: exchange.name, settings: exchange.settings)
             changes.append((topology.index, declaration))
         }
+        // A queue takes its id from the index of its declaration, so each declaration carries the queue's id.
         for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
             changes.append(
                 (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
@@ -163,7 +167,8 @@ extension Node {
     func install(_ snapshot: MetadataSnapshot) {
         clearSettings(missingIn: snapshot)
         removeObjects(missingIn: snapshot)
-        // Removing bindings may have deleted auto-delete exchanges that the snapshot has, so declare everything again.
+        // Apply every change, even for objects that existed before: removing bindings may just have deleted an
+        // auto-delete exchange that the snapshot has.
         for (index, change) in snapshot.changes {
             _ = apply(change, index: index)
         }
@@ -190,9 +195,12 @@ extension Node {
         }
     }
 
+    /// Removes the exchanges that the snapshot lacks or declares with other settings, and from the remaining exchanges
+    /// the bindings that it lacks.
     private func removeExchangesAndBindings(of host: VirtualHost, missingIn kept: SnapshotObjects) {
         for exchange in host.sortedExchanges {
-            if !exchange.isSystem, kept.exchangesByHost[host.name]?[.exchange(exchange.name)] != exchange.settings {
+            let settingsInSnapshot = kept.exchangesByHost[host.name]?[.exchange(exchange.name)]
+            if !exchange.isSystem, settingsInSnapshot != exchange.settings {
                 host.removeExchange(exchange)
                 continue
             }

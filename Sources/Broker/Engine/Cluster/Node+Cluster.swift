@@ -35,7 +35,7 @@ extension Node {
     /// data. Call `tick` afterwards.
     package func peerStopped(_ peer: UInt32, now: Instant) {
         advance(to: now)
-        cluster?.stopped(peer)
+        cluster?.peerStopped(peer)
     }
 
     package var leadsMetadata: Bool { cluster?.metadata.replica.isLeader ?? false }
@@ -46,7 +46,8 @@ extension Node {
     /// The wall clock, in milliseconds since 1970 as far as the node knows it.
     var wallMilliseconds: UInt64 { (now.nanoseconds &+ configuration.clockOffset) / 1_000_000 }
 
-    /// Converts the wall clock's milliseconds since 1970 to nanoseconds of the node's own clock.
+    /// Converts a wall clock time, in milliseconds since 1970, to nanoseconds on the node's own clock. A time outside
+    /// the range of that clock becomes 0 or `UInt64.max`.
     func nanoseconds(ofWall milliseconds: UInt64) -> UInt64 {
         let (nanoseconds, didOverflow) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
         guard !didOverflow else { return .max }
@@ -55,15 +56,18 @@ extension Node {
 
     /// When a tick is due even if nothing happens.
     var earliestDeadline: Instant? {
-        guard cluster != nil || !replicas.all.isEmpty, storageFailure == nil else { return timers.nextDeadline }
+        // A single node has Raft groups too if it has quorum queues. They do no work after a disk failure.
+        let hasRaftGroups = cluster != nil || !replicas.all.isEmpty
+        guard hasRaftGroups, storageFailure == nil else { return timers.nextDeadline }
         let deadlines = [
             timers.nextDeadline, cluster?.nextDeadline, replicas.nextDeadline.map { Instant(nanoseconds: $0) },
         ]
         return deadlines.compactMap { $0 }.min()
     }
 
-    /// Closes all client connections and fails the control plane's open requests. Clients get the same error as from a
-    /// RabbitMQ node that pauses (`rabbit_reader`: connections end when the application stops).
+    /// Called when the node has lost the majority. Closes all client connections, and fails the waiting requests of the
+    /// management API. Clients get the same error as from a RabbitMQ node that pauses (`rabbit_reader`: connections end
+    /// when the application stops).
     func closeClientConnections() {
         for connection in sortedConnections {
             connection.fail(.brokerStops)
@@ -93,11 +97,13 @@ extension Node {
 
     /// The latest incarnation of `node` that still has a transient queue; nil if the node has no transient queues.
     func lastTransientHome(on node: UInt32) -> QueueHome? {
-        topology.queues.slots.reduce(nil) { latest, queue in
-            guard let queue, !queue.isDurable, let home = queue.home, home.node == node else { return latest }
-            if let latest, latest.incarnation >= home.incarnation { return latest }
-            return home
+        var latestHome: QueueHome?
+        for queue in topology.queues.slots {
+            guard let queue, !queue.isDurable, let home = queue.home, home.node == node else { continue }
+            if let latest = latestHome, latest.incarnation >= home.incarnation { continue }
+            latestHome = home
         }
+        return latestHome
     }
 
     /// Removes the transient queues of a node's earlier incarnations, after the node has gone down or restarted

@@ -12,9 +12,9 @@ enum QueueLocator: String {
 
     static let argument = "x-queue-master-locator"
 
-    /// Reads the argument of a declaration. RabbitMQ ignores a value that it does not know
-    /// (`rabbit_queue_master_location_misc:get_location`, `rabbit_classic_queue:declare`), and an exclusive queue is
-    /// always on the node of its connection.
+    /// Reads the locator from a queue's arguments. A missing or unknown value means `clientLocal`, as in RabbitMQ
+    /// (`rabbit_queue_master_location_misc:get_location`, `rabbit_classic_queue:declare`). An exclusive queue is always
+    /// on the node of its connection.
     init(_ settings: QueueDefinition) {
         let requested = settings.arguments[Self.argument]?.text.flatMap(QueueLocator.init) ?? .clientLocal
         self = settings.exclusiveOwner == nil ? requested : .clientLocal
@@ -22,8 +22,8 @@ enum QueueLocator: String {
 }
 
 extension ClusterMember {
-    /// The node of a quorum queue's first leader (RabbitMQ, "Quorum Queues": queue leader location): the node that the
-    /// client is connected to, or with "balanced" whichever of the members' nodes leads the fewest queues.
+    /// Chooses the node of a quorum queue's first leader (RabbitMQ, "Quorum Queues": queue leader location). By default
+    /// it is this node. With the locator "balanced", it is the member's node that is up and leads the fewest queues.
     func firstLeader(of settings: QueueDefinition, in node: Node) -> QueueHome {
         guard settings.arguments[QuorumSettings.leaderLocator]?.text == "balanced" else { return home }
         var leaderCounts: [UInt32: Int] = [:]

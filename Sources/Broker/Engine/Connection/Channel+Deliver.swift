@@ -22,7 +22,8 @@ extension Channel {
     /// the redelivered flag.
     private static var deliverFixedBytes: Int { 13 }
 
-    /// Delivers a message that was just taken from the consumer's queue.
+    /// Writes `basic.deliver` and the content of a message that was just taken from the consumer's queue, and records
+    /// the delivery. The frames are copied straight from the stored record, because this runs for every message.
     @inline(__always)
     func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
         let node: Node = node
@@ -56,6 +57,7 @@ extension Channel {
             frames.write(from: bytes + shape.bodyOffset, count: shape.bodyBytes)
             frames.write(FrameEnd.octet)
         } else if shape.bodyBytes > 0 {
+            // The body needs several frames, and perhaps several ticks.
             sendBody(entry.record, shape)
         }
         // Sending the body ends the channel if reading it from the disk fails.
@@ -71,6 +73,7 @@ extension Channel {
         deliver(entry, from: consumer.queue, to: consumer)
     }
 
+    /// Writes a frame's header. The caller writes the payload and the end marker.
     @inline(__always)
     private func beginFrame(_ frames: inout ByteWriter, _ type: FrameType, _ payloadBytes: Int) {
         frames.write(type.rawValue)
@@ -91,6 +94,7 @@ extension Channel {
             counters.redeliver &+= 1
         }
         if isAutomaticAck {
+            // Without a consumer this is a `basic.get`, which `countGet` has counted already.
             if consumer != nil {
                 node.statistics.messages.deliverNoAck &+= 1
                 counters.deliverNoAck &+= 1
@@ -101,6 +105,8 @@ extension Channel {
         countUnacked(entry, from: queue, to: consumer, in: node)
         node.noteDelivered(entry, of: queue)
         var heldEntry = node.store.entryToHold(entry)
+        // Mark the delivery with this node's term as the queue's leader, so that it is recognised as stale after a
+        // change of leader.
         heldEntry.flags |= queue.termFlag
         unacked.append(
             UnackedDelivery(
@@ -112,6 +118,7 @@ extension Channel {
     /// Adds an unacknowledged delivery to the counts of its queue, its consumer and this channel.
     @inline(__always)
     private func countUnacked(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, in node: Node) {
+        // The queue's own counts leave out deliveries that another node has made.
         if !entry.isRelayed {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
@@ -128,7 +135,7 @@ extension Channel {
         }
     }
 
-    /// Answers `basic.get` with a message.
+    /// Answers `basic.get` with a message. A muted channel can send nothing more, so it puts the message back.
     func sendGetOK(_ entry: QueueEntry, from queue: Queue, noAck: Bool) {
         if isMuted { return queue.putBack(entry) }
         lastDeliveryTag &+= 1
@@ -144,7 +151,8 @@ extension Channel {
         }
         sendContent(entry.record, bytes, shape)
         countGet(from: queue, noAck: noAck)
-        // The queue may have been deleted while a long body delayed the answer.
+        // The queue may have been deleted while a long body delayed the answer. The delivery does not retain its queue,
+        // so the topology must keep the queue alive.
         if queue.isDeleted, !noAck { node.topology.keepUntilSettled(queue) }
         recordDelivery(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
     }
@@ -176,6 +184,7 @@ extension Channel {
         sendContent(record, bytes, shape)
     }
 
+    /// Sends the content header and the body of a stored message. `bytes` points to its record.
     private func sendContent(_ record: RecordPosition, _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape) {
         connection.outbound.writeFrame(.header, channel: number) { writer in
             writer.write(UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes))
@@ -184,9 +193,9 @@ extension Channel {
         node.noteDirty(connection)
     }
 
-    /// Sends as much of a body as fits into the outbound buffer now, and the rest in later ticks. Even after an empty
-    /// body, the channel continues only when there is room. Otherwise a client that never reads could fill the memory
-    /// with replies.
+    /// Sends as much of a body as fits into the outbound buffer now, and the rest in later ticks. The channel is
+    /// suspended until the body is sent and the buffer has room again. That also holds for an empty body, or a client
+    /// that never reads could fill the memory with replies.
     private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
         node.store.memory.retain(record)
         sending = BodyCursor(record: record, shape: shape)
@@ -195,6 +204,7 @@ extension Channel {
         if sending == nil { connection.sendingBodies.removeAll { $0 === self } }
     }
 
+    /// Called when the next chunk of the body has been read from the disk. The connection's next flush sends it.
     private func chunkWasRead() {
         // A closing channel continues too, because its `channel.close` is sent after the body.
         guard phase != .ended, sending != nil else { return }
@@ -202,7 +212,9 @@ extension Channel {
         node.noteDirty(connection)
     }
 
-    /// Writes body frames while there is room; returns whether the body is all written.
+    /// Writes frames of the body in `sending` while the outbound buffer has room. A very large body is stored in
+    /// chunks, and the writing also stops at a chunk that must first be read from the disk.
+    /// - Returns: Whether the channel can resume, because the whole body is written and there is still room.
     @discardableResult
     func continueBody() -> Bool {
         guard var progress = sending else { return true }

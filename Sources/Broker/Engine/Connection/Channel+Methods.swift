@@ -3,9 +3,13 @@ internal import WarrenBasics
 
 /// Handling methods, and replying to them.
 extension Channel {
+    /// Handles a method frame. `rest` begins with the frame, so that a publish can read the content frames behind it.
+    /// Publishes and acks are frequent, so they are read without decoding a `Method`.
+    /// - Returns: How many bytes of `rest` were used, or nil if the frame must be offered again later.
     func receiveMethod(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
+        // No method may come between the frames of a message that is being published.
         guard assembly == nil else {
             throw ProtocolException(
                 .unexpectedFrame,
@@ -44,6 +48,8 @@ extension Channel {
         try settle(tag, multiple: isMultiple, .ack)
     }
 
+    /// Handles any method but a publish or an ack. Methods that concern the topology or a queue go to the node through
+    /// `ask`, and `reply(to:_:noWait:)` answers them later.
     private func receive(_ method: Method, after previousMethod: MethodID?) throws(ProtocolException) {
         switch method {
         case .channelOpen:
@@ -144,6 +150,7 @@ extension Channel {
             // Put this channel's existing relay channels to other nodes into transaction mode too, because
             // `tx.commit-ok` waits for their commits.
             for relay in connection.sortedRelays where relay.existingChannel(for: reference) != nil {
+                // Asking for the relay's channel gives it this channel's mode.
                 _ = relay.channel(for: self)
             }
         }
@@ -152,6 +159,7 @@ extension Channel {
 
     private func receive(_ declare: ExchangeDeclare) throws(ProtocolException) {
         try checkNotDefault(declare.exchange)
+        // The prefix "amq." is refused only if the declaration would create an exchange.
         if !declare.passive, connection.virtualHost.exchanges[declare.exchange] == nil {
             try checkNotReserved(declare.exchange, "exchange")
         }
@@ -167,6 +175,7 @@ extension Channel {
     private func receive(_ declare: QueueDeclare) throws(ProtocolException) {
         var name = declare.queue
         if !declare.passive {
+            // The prefix "amq." is allowed for a queue that exists already, and for direct reply-to.
             if connection.virtualHost.queuesByName[name] == nil, !name.hasPrefix(DirectReplyTo.name) {
                 try checkNotReserved(name, "queue")
             }
@@ -187,8 +196,8 @@ extension Channel {
             limitChannel(to: Int(qos.prefetchCount))
         } else {
             prefetch = Int(qos.prefetchCount)
-            // As in RabbitMQ 3.10, this lifts the channel's limit. A relay sends `basic.qos` before each consumer, and
-            // only to set that consumer's limit.
+            // As in RabbitMQ 3.10, a limit per consumer lifts the channel-wide limit. A relay is exempt, because it
+            // sends `basic.qos` before each consumer only to set that consumer's limit.
             if channelPrefetch > 0, !connection.isRelay { limitChannel(to: 0) }
         }
         connection.send(BasicQosOK(), on: number)
@@ -205,18 +214,21 @@ extension Channel {
             noWait: consume.noWait)
     }
 
-    /// Throws if another consumer has the requested tag, unless that consumer's queue has been deleted.
+    /// Makes sure that the requested consumer tag is free. A consumer that still has the tag is cancelled if its queue
+    /// has been deleted.
+    /// - Throws: If the tag belongs to a consumer of an existing queue.
     private func freeConsumerTag(of consume: BasicConsume) throws(ProtocolException) {
         if !consume.consumerTag.isEmpty, let oldConsumer = consumer(consume.consumerTag) {
             guard oldConsumer.queue.isDeleted else {
                 throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
             }
-            // The tag may be reused, because the old consumer's queue is deleted. The client learned of the deletion
-            // before this channel cancelled that consumer, so cancel it now.
+            // The client has learned of the deletion before this channel got round to cancelling the consumer.
             queueDeleted(under: oldConsumer)
         }
     }
 
+    /// Handles `basic.cancel`, which is answered even for an unknown tag. `isAfterPublish` says whether the previous
+    /// method on this channel was `basic.publish`.
     private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
         if let consumer = consumer(cancel.consumerTag) {
             if let relayed = consumer.queue.relayed, relayed.cancel(consumer) {
@@ -261,6 +273,8 @@ extension Channel {
 
     // MARK: Replies
 
+    /// Completes a method with the node's successful answer. It sends the `-ok` method unless the client asked for
+    /// `noWait`, and starts or stops a consumer if the method was about one.
     func reply(to method: Method, _ answer: NodeAnswer, noWait: Bool) {
         switch (method, answer) {
         case (.queueDeclare, .declared(let queue, let messages, let consumers)):
@@ -284,6 +298,7 @@ extension Channel {
             if let consumer = consumer(cancel.consumerTag) { stop(consumer) }
             if !noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
         case (_, .moved):
+            // Only a relay gets this answer. The queue is no longer led here, so the client's own node must retry.
             var tag = ""
             if case .basicConsume(let consume) = method { tag = consume.consumerTag }
             connection.send(RelayMoved(consumerTag: tag), on: number)
@@ -313,8 +328,10 @@ extension Channel {
             return notifyCancellation(of: consumer)
         }
         add(consumer)
+        // The client must have `basic.consume-ok` before the queue can deliver to the consumer.
         if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
         consumer.queue.add(consumer)
+        // If the queue's leader has changed meanwhile, this moves the consumer to the new leader.
         consumer.queue.accepted(consumer)
     }
 
@@ -349,6 +366,7 @@ extension Channel {
         }
     }
 
+    /// Throws if a client tries to create something with the broker's prefix. `kind` is "queue" or "exchange".
     private func checkNotReserved(_ name: String, _ kind: String) throws(ProtocolException) {
         if name.hasPrefix("amq.") {
             throw ProtocolException(

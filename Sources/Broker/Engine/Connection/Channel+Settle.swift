@@ -12,8 +12,9 @@ enum Settlement {
 /// Handles `basic.ack`, `basic.nack` and `basic.reject` (AMQP 0-9-1 §1.8.3.13–14; RabbitMQ, "Negative
 /// Acknowledgements").
 extension Channel {
-    /// Settles one delivery, or with `multiple` all up to `tag`, where 0 means all. In a transaction the settlement
-    /// waits for the commit.
+    /// Settles the delivery with `tag`. With `multiple` it settles all deliveries up to `tag`, and a tag of 0 means all
+    /// of them. In a transaction, the deliveries are only set aside, and the commit settles them.
+    /// - Throws: If the channel has no unsettled delivery with that tag.
     func settle(_ tag: UInt64, multiple: Bool, _ settlement: Settlement) throws(ProtocolException) {
         if multiple {
             guard tag == 0 || unacked.contains(tag) else { throw .unknownDeliveryTag(tag) }
@@ -38,12 +39,15 @@ extension Channel {
     func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
         waiting = nil
         for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
+            // Discarded messages may become dead letters, of which a tick publishes only a limited number.
             if settlement == .discard, node.deadLetters.isTickFull { break }
             guard let tag = unacked.firstHeld(upTo: limit) else {
+                // All deliveries up to the limit are settled.
                 if recovering == .answered { sendLateReply(.recoverOK) }
                 return
             }
-            if transaction != nil, recovering == .none {
+            let waitsForCommit = transaction != nil && recovering == .none
+            if waitsForCommit {
                 if let delivery = unacked.suspend(tag) { transaction?.settlements.append((delivery, settlement)) }
             } else if let delivery = unacked.settle(tag) {
                 apply(settlement, to: delivery)
@@ -64,20 +68,21 @@ extension Channel {
         if waiting == nil { handleHeldFrames() }
     }
 
-    /// Notes that a settlement had no effect because the queue's leader was lost or has changed. The message is then
-    /// back in the queue, or gone. This only matters to a commit in progress, which must report it unless the message
-    /// was to be requeued anyway.
+    /// Called when a settlement had no effect because the queue's leader was lost or has changed. If a commit is in
+    /// progress, it is marked as incomplete. A lost requeue does not count, because the message was to go back anyway.
     private func noteLostSettlement(_ settlement: Settlement) {
         if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
     }
 
+    /// Carries out a settlement: forwards it to the queue's leader where that is necessary, and then finishes it here.
     func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
         let tookEffect = delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self)
         if !tookEffect { noteLostSettlement(settlement) }
         finishSettlement(settlement, of: delivery)
     }
 
-    /// Updates credit and counters after a settlement. The caller is responsible for informing the delivery's queue.
+    /// Does this node's part of a settlement: returns the prefetch credit, updates the counters, and removes, requeues
+    /// or dead-letters the message. Forwarding the settlement to the queue's leader is left to the caller.
     func finishSettlement(_ settlement: Settlement, of delivery: UnackedDelivery) {
         let queue = delivery.queue.takeUnretainedValue()
         if let consumer = delivery.consumer?.takeUnretainedValue() {
@@ -96,12 +101,14 @@ extension Channel {
     private func returnCredit(for delivery: UnackedDelivery, to consumer: Consumer, of queue: Queue) {
         let hadCredit = consumer.hasCredit(on: self)
         consumer.unacked -= 1
+        // A relayed delivery counts against the channel-wide prefetch on the queue's home node, not here.
         if delivery.entry.relay == nil {
             channelUnacked -= 1
             let wasAtChannelLimit = channelPrefetch > 0 && channelUnacked == channelPrefetch - 1
             if wasAtChannelLimit { resumeConsumers() }
         }
         if consumer.isCancelled {
+            // A cancelled consumer is only kept until its last delivery is settled.
             if consumer.unacked == 0 {
                 cancelledConsumers.remove(consumer)
                 queue.quorum?.end(consumer.subscription)

@@ -122,10 +122,11 @@ final class Channel {
     }
 
     /// Whether a delivery may be written now and the outbound buffer holds fewer than `bytes` bytes. Queues that
-    /// deliver earlier in a tick than this node's classic queues use this, so that they leave room for those.
+    /// deliver early in a tick use this, so that they leave room for this node's classic queues, which deliver later.
     func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
 
-    /// Whether the channel has stopped sending, because its last content was cut off when the client asked to close.
+    /// Whether the channel may send nothing more, because a message body was cut off when the client closed the
+    /// connection.
     private(set) var isMuted = false
 
     /// Whether the channel waits for an answer or holds frames back.
@@ -140,7 +141,7 @@ final class Channel {
     /// Whether a request of this channel has not been answered yet.
     var isAwaitingAnswer: Bool { waiting != nil || !unansweredBinds.isEmpty }
 
-    /// Prepares for a close that the client has requested: abandons any large body that is being sent, and handles the
+    /// Called when the client has sent `connection.close`. Abandons any long body that is being sent, and handles the
     /// incoming frames that were held back.
     func finishBeforeClose() {
         if let sending {
@@ -161,6 +162,7 @@ final class Channel {
     /// when the frame must be offered again later.
     /// - Throws: An exception that closes the connection. One that only closes the channel is handled here.
     func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
+        // A frame must not overtake earlier ones that are still held back.
         if !mayHandle(frame) || handledBytes < heldFrames.count { return holdBack(frame, rest) }
         return try handle(frame, rest)
     }
@@ -173,6 +175,7 @@ final class Channel {
         return id == QueueBind.id || id == ExchangeBind.id
     }
 
+    /// Handles a frame whose turn has come. The parameters, the result and the errors are those of `receive`.
     private func handle(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
         guard phase == .open else {
             try receiveWhileClosing(frame)
@@ -185,6 +188,7 @@ final class Channel {
             case .header:
                 try receiveHeader(frame.payload)
             case .body:
+                // A very large body goes to the journal as it arrives, so it must wait while the disk is behind.
                 if node.isDiskBehind, assembly?.isWrittenAsItComes == true {
                     connection.pauseReading()
                     return nil
@@ -203,6 +207,8 @@ final class Channel {
         return frame.byteCount
     }
 
+    /// Copies a frame to `heldFrames` and returns its size. If the connection already holds back too many bytes, this
+    /// pauses reading and returns nil instead, so that the frame is offered again later.
     private func holdBack(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) -> Int? {
         guard connection.heldBackBytes < Limits.heldBackBytes else {
             connection.pauseReading()
@@ -236,6 +242,7 @@ final class Channel {
         if phase == .ended { dropHeldFrames() }
         freeHandledFrames()
         if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
+        // A `connection.close` from the client may have been waiting for these frames.
         connection.finishCloseIfIdle()
     }
 
@@ -256,6 +263,7 @@ final class Channel {
         }
     }
 
+    /// Discards the held-back frames by counting them as handled. `freeHandledFrames` frees their memory.
     private func dropHeldFrames() {
         connection.heldBackBytes -= heldFrames.count - handledBytes
         handledBytes = heldFrames.count
@@ -273,6 +281,7 @@ final class Channel {
         )
     }
 
+    /// Ignores all frames except `channel.close-ok`, and a `channel.close` that has crossed the broker's own.
     private func receiveWhileClosing(_ frame: ParsedFrame) throws(ProtocolException) {
         guard frame.type == .method, let method = try? Method.decode(frame.payload) else { return }
         switch method {
@@ -308,10 +317,12 @@ final class Channel {
         waiting = nil
     }
 
-    /// Handles the answer to the oldest open request: answers come in the order of the requests.
+    /// Called with the node's answer to the oldest open request; answers come in the order of the requests. Replies to
+    /// the client and resumes the channel. While a long body is being sent, the answer is held back instead.
     func answered(_ answer: NodeAnswer) {
         guard sending == nil else {
             heldAnswers.append(answer)
+            // The message has left its queue but has not reached the client, and the queue must keep count of it.
             if case .got(_, let queue) = answer { queue.pendingGets += 1 }
             return
         }
@@ -351,7 +362,8 @@ final class Channel {
         }
     }
 
-    /// Resumes the channel after a long body has been sent.
+    /// Called when a long body has been sent or abandoned. Sends everything that had to wait behind it, and then
+    /// resumes the channel's incoming frames and its consumers.
     func bodySent() {
         if let close = heldClose {
             heldClose = nil
@@ -371,12 +383,15 @@ final class Channel {
             heldCommit = nil
             node.scheduleTask(.endTransaction(end))
         } else if heldAnswers.isEmpty, waiting == nil {
+            // While a commit or an answer is outstanding, the held frames are handled after that instead.
             handleHeldFrames()
         }
         handleHeldAnswers()
         for consumer in consumers.all { consumer.queue.resume(consumer) }
     }
 
+    /// Sends the deliveries from a node that is down, which have waited for a long body. If one of them has a long body
+    /// too, `deliverLast` puts the rest back into `lastDeliveries`.
     private func sendLastDeliveries() {
         let deliveries = lastDeliveries
         lastDeliveries = []
@@ -396,7 +411,8 @@ final class Channel {
         }
     }
 
-    /// Repeats a `basic.get` if another node has taken over the queue and now has the message. Returns whether it did.
+    /// Repeats a `basic.get` whose answer was held back, if another node has meanwhile taken over the mirrored queue
+    /// and so owns the message. Returns whether the request was repeated.
     private func repeatGetIfLeaderMoved(_ entry: QueueEntry, of queue: Queue) -> Bool {
         let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && !entry.isRelayed
         guard hasLeaderMoved, case .request(.basicGet(let get), _)? = waiting else { return false }
@@ -418,7 +434,7 @@ final class Channel {
 
     /// Takes a consumer out of service; its deliveries stay unacknowledged.
     func stop(_ consumer: Consumer) {
-        // A cancelled consumer may have outlived its queue.
+        // Do not touch the queue of a consumer that is already cancelled, because that queue may have been freed.
         if !consumer.isCancelled {
             consumer.queue.forwardCancel(of: consumer)
             if consumer.queue === replyQueue { replyQueue = nil }
@@ -465,21 +481,23 @@ final class Channel {
         if let sending { node.store.release(sending.record) }
         sending = nil
         connection.sendingBodies.removeAll { $0 === self }
+        // If `handleHeldFrames` is running, it drops the remaining frames itself.
         if !isReplaying { dropHeldFrames() }
     }
 
     /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that
     /// is being sent remains.
     private func releaseResources() {
+        // A commit that has begun outlives the channel, and keeps the deliveries and relays that it still needs.
         var runningCommit: TransactionEnd?
         if case .ending(let end)? = waiting, end.isCommit { runningCommit = end }
         waiting = nil
         abandonTransaction()
         unansweredBinds.removeAll()
         releaseUnsentMessages()
+        // Forward an unfinished multiple ack or nack before the relays end, or the other nodes requeue its messages.
         settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {
-            // A commit keeps the relays that it still needs.
             for relay in connection.sortedRelays {
                 if let runningCommit, runningCommit.keep(relay) { continue }
                 relay.end(reference)
@@ -492,11 +510,13 @@ final class Channel {
         assembly = nil
         node.publishers.remove(publisher)
         if connection.isRelay {
+            // These messages are counted by the node that the client is connected to.
             node.statistics.exclude(counters)
             counters = MessageCounters()
         }
     }
 
+    /// Called when the channel ends. Lets a held commit continue, and rolls back the open transaction.
     private func abandonTransaction() {
         // A commit that has begun continues without its channel, so that it stays atomic.
         if let end = heldCommit { node.scheduleTask(.endTransaction(end)) }
@@ -520,7 +540,8 @@ final class Channel {
         lastDeliveries = []
     }
 
-    /// Ends the consumers, and gives the unacknowledged deliveries back to their queues.
+    /// Ends the consumers, and gives the unacknowledged deliveries back to their queues. With `exceptPending`, the
+    /// deliveries that were settled in a transaction are left to its running commit.
     func cancelConsumersAndRequeue(exceptPending: Bool = false) {
         let activeConsumers = consumers.all
         node.cancel(activeConsumers)

@@ -6,6 +6,8 @@ extension Connection {
     /// The first byte that a TLS client sends (RFC 8446 §5.1).
     private static let tlsHandshakeRecordType: UInt8 = 22
 
+    /// Reads the first bytes of a connection. Starts the handshake if they ask for AMQP 0-9-1, and otherwise closes the
+    /// connection. Returns how many bytes were used, which is 0 while the header is incomplete.
     func receiveProtocolHeader(_ bytes: UnsafeRawBufferPointer) throws(ProtocolException) -> Int {
         switch ProtocolHeader.parse(bytes) {
         case .incomplete:
@@ -29,7 +31,7 @@ extension Connection {
         }
     }
 
-    /// Handles frames that arrive before `connection.open-ok`, or after a `connection.close`.
+    /// Handles a frame that arrives before `connection.open-ok` or after a `connection.close`, and returns its size.
     func receiveBeforeOpen(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
         if phase == .closing || phase == .closed { return receiveWhileClosing(frame) }
         if frame.type == .heartbeat { return frame.byteCount }
@@ -64,16 +66,19 @@ extension Connection {
             throw ProtocolException(
                 .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
         }
+        // Set in advance, so that the `connection.close` names this method if the check throws.
         failingMethod = ConnectionOpen.id
         try checkOpening(host)
         failingMethod = nil
         virtualHost = host
         phase = .open
+        // The connection now counts towards the limits of its user and vhost, and its heartbeats begin.
         recount()
         node.watch(self)
         send(ConnectionOpenOK(), on: 0)
     }
 
+    /// Ignores all frames except `connection.close` and `connection.close-ok`. Returns the size of the frame.
     private func receiveWhileClosing(_ frame: ParsedFrame) -> Int {
         guard frame.channel == 0, frame.type == .method, let method = try? Method.decode(frame.payload) else {
             return frame.byteCount
@@ -88,6 +93,7 @@ extension Connection {
         return frame.byteCount
     }
 
+    /// Handles a frame on channel 0 of an open connection, and returns its size.
     func receiveOnChannelZero(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
         switch frame.type {
         case .heartbeat:
@@ -111,6 +117,8 @@ extension Connection {
         }
     }
 
+    /// Checks the client's certificate or password, and then admits or refuses the user.
+    /// - Throws: If the client has chosen an unknown mechanism.
     private func logIn(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         clientProperties = startOK.clientProperties
         if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
@@ -131,7 +139,7 @@ extension Connection {
             on: 0)
     }
 
-    /// Refuses a login, after a delay that grows with each failure.
+    /// Refuses a login. `checkTime` sends the error after a delay that grows with each failure.
     func refuse(_ name: String, mechanism: String) {
         let delayMilliseconds = node.failedLogins.recordFailure(
             of: name, from: address, at: node.now.nanoseconds / 1_000_000)
@@ -176,9 +184,11 @@ extension Connection {
 
     // MARK: Failing
 
-    /// Ends the connection and tells the client why, if the handshake has got that far.
+    /// Ends the connection, and tells the client why if the handshake has got far enough for that. `method` is the
+    /// method that caused the error, if any.
     func fail(_ exception: ProtocolException, method: MethodID? = nil) {
         closesLeft = 0
+        // A refused login has been logged already.
         if refusal == nil { reportClose(exception.text) }
         let reason = ConnectionClose(
             replyCode: exception.code.rawValue, replyText: exception.text,
@@ -195,16 +205,19 @@ extension Connection {
             closeChannels()
             send(reason, on: 0)
             phase = .closing
+            // The time limit for the client's `connection.close-ok` is measured from here.
             lastReceived = node.now
         }
         node.watch(self)
     }
 
+    /// Whether the client announced a capability, such as "connection.blocked", in its `connection.start-ok`.
     func hasCapability(_ name: String) -> Bool {
         guard case .table(let capabilities)? = clientProperties["capabilities"] else { return false }
         return capabilities[name] == .boolean(true)
     }
 
+    /// The exception for a frame that cannot be parsed. `bytes` begins with that frame, whose first byte is its type.
     func frameException(_ error: FrameError, _ bytes: UnsafeRawBufferPointer) -> ProtocolException {
         switch error {
         case .tooLarge(let size):
@@ -231,8 +244,8 @@ extension Connection {
 
     // MARK: Heartbeats
 
-    /// Checks the time limits and sends heartbeats; returns when to check again. A heartbeat is due after half an
-    /// interval without sending, and a client is disconnected after two intervals of silence (AMQP 0-9-1 §4.2.7).
+    /// Does what is due by now: sends the delayed refusal of a login, enforces the time limits for opening and closing,
+    /// and checks the heartbeats. Returns when to check again, or nil if there is no need.
     func checkTime() -> Instant? {
         let now = node.now
         if let refusal, phase == .awaitingStartOK {
@@ -246,7 +259,8 @@ extension Connection {
         // If the client has asked to close and `closeDeadline` has passed, complete the close now.
         finishCloseIfIdle()
         guard phase == .open else { return nil }
-        let pendingCloseDeadline = closeDeadline.flatMap { $0 > now ? $0 : nil }
+        var pendingCloseDeadline: Instant?
+        if let closeDeadline, closeDeadline > now { pendingCloseDeadline = closeDeadline }
         guard heartbeatSeconds > 0 else { return pendingCloseDeadline }
         guard let nextHeartbeatCheck = checkHeartbeats(at: now) else { return nil }
         return min(nextHeartbeatCheck, pendingCloseDeadline ?? nextHeartbeatCheck)
@@ -264,7 +278,8 @@ extension Connection {
         return deadline
     }
 
-    /// Closes a silent connection, or sends a heartbeat if one is due. Returns when to check again; nil if closed.
+    /// Closes the connection after two intervals of silence from the client, and sends a heartbeat after half an
+    /// interval without sending (AMQP 0-9-1 §4.2.7). Returns when to check again; nil if closed.
     private func checkHeartbeats(at now: Instant) -> Instant? {
         let intervalMilliseconds = UInt64(heartbeatSeconds) * 1000
         // While reading is paused the client does not count as silent.

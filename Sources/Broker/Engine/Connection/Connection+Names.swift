@@ -1,14 +1,17 @@
 /// Names of connections and channels.
 extension Connection {
-    /// The connection's name: "CLIENT -> SERVER", each "ADDRESS:PORT", as in RabbitMQ. A client in this process is
-    /// named by its peer name and number.
+    /// The connection's name as in RabbitMQ: "CLIENT -> SERVER", where both are "ADDRESS:PORT". A client in this
+    /// process has no server address, so its name is `peer` followed by the connection's id.
     var name: String { local.isEmpty ? "\(peer) #\(id.rawValue)" : "\(peer) -> \(local)" }
 
     /// The client's address.
     var peerHost: String? { peer.lastIndex(of: ":").map { String(peer[..<$0]) } }
 
     /// The client's port.
-    var peerPort: Int? { peer.lastIndex(of: ":").flatMap { Int(peer[peer.index(after: $0)...]) } }
+    var peerPort: Int? {
+        guard let colon = peer.lastIndex(of: ":") else { return nil }
+        return Int(peer[peer.index(after: colon)...])
+    }
 
     /// The connection's state in RabbitMQ's words.
     var stateName: String {

@@ -128,8 +128,8 @@ package final class Connection {
 
     // MARK: Bytes in
 
-    /// Handles bytes from the client and returns how many were used. The rest (an incomplete frame, or everything
-    /// behind a frame while reading is paused) must be passed again with what follows it.
+    /// Handles bytes from the client and returns how many were used. Bytes are left over if they are an incomplete
+    /// frame, or if reading has been paused. The caller must pass them again, followed by any newer bytes.
     package func receive(_ bytes: UnsafeRawBufferPointer) -> Int {
         guard bytes.count > 0 else { return 0 }
         // The login was refused. Ignore everything until the delayed error is sent.
@@ -139,6 +139,8 @@ package final class Connection {
         var usedBytes = 0
         do throws(ProtocolException) {
             if phase == .awaitingProtocolHeader { usedBytes = try receiveProtocolHeader(bytes) }
+            // Frames are read once the protocol header is complete. A closed connection reads them only while it waits
+            // for the client to hang up, in order to answer a repeated `connection.close`.
             while usedBytes < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
                 let rest = UnsafeRawBufferPointer(rebasing: bytes[usedBytes...])
                 guard let count = try receiveFrame(rest) else { break }
@@ -147,12 +149,14 @@ package final class Connection {
         } catch {
             fail(error, method: failingMethod)
         }
+        // Discard whatever follows the close.
         if phase == .closed, !awaitsHangUp { usedBytes = bytes.count }
         node.noteDirty(self)
         return usedBytes
     }
 
-    /// Handles the frame at the start of `bytes`; nil when it is not complete or may not be read yet.
+    /// Handles the frame at the start of `bytes`. Returns how many bytes were used, or nil if the frame is incomplete
+    /// or must be offered again later.
     private func receiveFrame(_ bytes: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
         let frame: ParsedFrame
         do throws(FrameError) {
@@ -171,6 +175,7 @@ package final class Connection {
         return try channel.receive(frame, rest: bytes)
     }
 
+    /// Handles a frame for a channel that is not open, which must be a `channel.open`. Returns the size of the frame.
     private func openChannel(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
         try checkChannelOpen(frame)
         openings += 1
@@ -190,6 +195,7 @@ package final class Connection {
                 .channelError, "expected 'channel.open'")
         }
         let method = try decode(frame.payload)
+        // If one of the checks below throws, `connection.close` names `failingMethod` as the cause.
         failingMethod = method.id
         guard case .channelOpen = method else { throw ProtocolException(.channelError, "expected 'channel.open'") }
         guard channelMax == 0 || channels.count < Int(channelMax) else {
@@ -235,6 +241,7 @@ package final class Connection {
     /// Whether bytes should be read from the client at all.
     package var wantsReading: Bool { !isReadingPaused }
 
+    /// Adds a method frame to the outbound buffer, unless its channel is muted (see `Channel.isMuted`).
     @inline(__always)
     func send(_ method: some MethodPayload, on channel: UInt16) {
         if isCloseAsked, channel != 0, channels[channel]?.isMuted == true { return }
@@ -303,20 +310,21 @@ package final class Connection {
         for consumer in waitingConsumers {
             consumer.isStalled = false
             consumer.wasServed = false
-            // A cancelled consumer may have outlived its queue.
+            // Do not touch the queue of a cancelled consumer, because that queue may have been freed.
             if !consumer.isCancelled { consumer.queue.resume(consumer) }
         }
     }
 
     // MARK: Ends
 
-    /// Closes the connection once its channels have handled the frames that they hold back. Long bodies to the client
-    /// are cut off.
+    /// Called when the client sends `connection.close`. The connection closes once its channels have handled the frames
+    /// that they hold back. Long bodies on their way to the client are cut off.
     func closeWhenIdle() {
         isCloseAsked = true
         closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         for channel in sortedChannels { channel.finishBeforeClose() }
         finishCloseIfIdle()
+        // If the close has to wait, a timer must enforce `closeDeadline`.
         if phase == .open { node.watch(self) }
     }
 
@@ -349,6 +357,7 @@ package final class Connection {
         node.noteDirty(self)
     }
 
+    /// Ends all channels, and lets the node close the connection's relays and delete its exclusive queues.
     func closeChannels() {
         for channel in channels.values.sorted(by: { $0.number < $1.number }) { channel.end() }
         breakReferenceCycles()
@@ -365,12 +374,15 @@ package final class Connection {
         confirming.removeAll()
     }
 
+    /// Removes a channel that has ended, so that its number can be used again.
     func forget(_ channel: Channel) {
         if channels[channel.number] === channel { channels[channel.number] = nil }
         if cachedChannel === channel { cachedChannel = nil }
+        // Update the user's channel count, unless this connection is no longer counted at all.
         if counted.connections > 0 { recount() }
     }
 
+    /// The channel that a reference stands for; nil if it has ended, even if a newer channel has the same number.
     func channel(_ reference: ChannelReference) -> Channel? {
         guard let channel = channels[reference.number], channel.opening == reference.opening else { return nil }
         return channel
@@ -425,7 +437,8 @@ extension Transport {
 // MARK: Reading
 
 extension Connection {
-    /// Whether the client has used up its publishing allowance, which is renewed at the node's next memory check.
+    /// Whether the client has published all that it may between two of the node's memory checks. The first call after a
+    /// check resets the counts.
     @inline(__always)
     func hasPublishedItsShare(in node: Node) -> Bool {
         if memoryWindow != node.alarms.memoryWindow {
@@ -443,6 +456,7 @@ extension Connection {
         return publishesInRow
     }
 
+    /// Counts a method for `takePublishesInRow`. Any method other than a publish on the same channel ends the row.
     @inline(__always)
     func noteMethod(isPublish: Bool, on channel: UInt16) {
         if isPublish, channel == lastChannel {
@@ -453,7 +467,8 @@ extension Connection {
         }
     }
 
-    /// Counts a publish. Each queue that takes the message keeps an entry for it.
+    /// Counts a publish towards the limits of `hasPublishedItsShare`. `copies` is the number of queues that took the
+    /// message, each of which keeps an entry for it.
     @inline(__always)
     func countPublish(bodyBytes: Int, copies: Int) {
         publishedBytes &+= bodyBytes &+ copies &* MemoryLayout<QueueEntry>.stride
@@ -476,7 +491,8 @@ extension Connection {
         node.noteDirty(self)
     }
 
-    /// Reads again after a channel has caught up with its held-back frames.
+    /// Resumes reading after a channel has caught up with its held-back frames, unless a memory or disk alarm is
+    /// raised.
     func resumeReading() {
         guard isReadingPaused, !node.alarms.isRaised else { return }
         isReadingPaused = false
@@ -485,8 +501,8 @@ extension Connection {
 
     /// Resumes reading once the node has room for publishes again, and lets the channels handle their held-back frames.
     func resumePublishing() {
-        // Do not return early if reading has already resumed: a channel may have resumed it, while held-back publishes
-        // still wait for the replay below.
+        // A channel may have resumed reading already. The steps after this one are needed even then, because publishes
+        // may still be held back.
         if isReadingPaused {
             isReadingPaused = false
             // Nothing was read meanwhile, so the client does not count as silent.

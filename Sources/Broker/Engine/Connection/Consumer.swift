@@ -9,7 +9,7 @@ final class Consumer: Ranked {
     unowned let queue: Queue
     let isAutomaticAck: Bool
     let isExclusive: Bool
-    private let takesReplies: Bool
+    private let consumesDirectReplies: Bool
     let arguments: FieldTable
     let priority: Int32
     /// The maximum number of unacknowledged deliveries, or 0 for no limit (RabbitMQ, "Consumer Prefetch").
@@ -20,9 +20,9 @@ final class Consumer: Ranked {
     /// Whether the consumer is in its classic queue's `ConsumerRotation`.
     @exclusivity(unchecked) var isInRotation = false
     @exclusivity(unchecked) var isCancelled = false
-    /// Whether the consumer is in its connection's list of consumers that wait for room.
+    /// Whether the consumer is in its connection's list of consumers that wait for room in the outbound buffer.
     @exclusivity(unchecked) var isStalled = false
-    /// Whether it has received a delivery since it last waited for room.
+    /// Whether the consumer has received a delivery since it last waited for room in the outbound buffer.
     @exclusivity(unchecked) var wasServed = false
     /// The tag of its last delivery from a classic queue on this node; 0 before the first.
     @exclusivity(unchecked) var lastTag: UInt64 = 0
@@ -37,13 +37,14 @@ final class Consumer: Ranked {
         self.queue = queue
         isAutomaticAck = consume.noAck
         isExclusive = consume.exclusive
-        takesReplies = queue.isForReplies
+        consumesDirectReplies = queue.isForReplies
         self.prefetch = prefetch
         arguments = consume.arguments
         priority = Int32(clamping: arguments[ConsumerArguments.priority]?.integer ?? 0)
     }
 
-    /// Memory of the deliveries that a quorum queue has sent here and that wait for room.
+    /// The size of the deliveries that a quorum queue has sent to this node for the consumer, and that wait for room in
+    /// its connection. It is 0 for a classic queue.
     var waitingBytes: Int {
         // A cancelled consumer may have outlived its queue.
         guard !isCancelled, let quorum = queue.quorum else { return 0 }
@@ -56,6 +57,6 @@ final class Consumer: Ranked {
     @inline(__always)
     func hasCredit(on channel: Channel) -> Bool {
         guard prefetch == 0 || unacked < prefetch else { return false }
-        return channel.hasChannelCredit || takesReplies
+        return channel.hasChannelCredit || consumesDirectReplies
     }
 }

@@ -3,8 +3,7 @@ internal import WarrenJournal
 
 /// The address of a channel that consumes direct replies: its node, and the random id of its reply queue.
 struct ReplyAddress: Equatable {
-    /// The high bits that mark the id of a reply queue. Declared queues and the queues of `RollForward` never have
-    /// them.
+    /// The high bits that mark the id of a reply queue. No other kind of queue has all of these bits set in its id.
     static let idBits: UInt64 = 0b111 << randomBitCount
     /// How many of an id's low bits are random.
     private static var randomBitCount: Int { 59 }
@@ -34,7 +33,8 @@ struct ReplyAddress: Equatable {
         self.init(node: node, id: id)
     }
 
-    /// Nil if the routing key is not a reply address. Only the default exchange routes to reply addresses.
+    /// Parses the routing key of a message that is published to `exchange`. Returns nil if the key is not a reply
+    /// address, or if the exchange is not the default exchange, which alone routes to reply addresses.
     init?(key: some Collection<UInt8>, of exchange: Exchange) {
         guard exchange.name.isEmpty else { return nil }
         self.init(String(decoding: key, as: UTF8.self))
@@ -50,7 +50,9 @@ struct ReplyAddress: Equatable {
 /// appears in no queue list, virtual host or cluster metadata. The queue is deleted when its consumer ends. Other nodes
 /// reach it over a relay.
 extension Channel {
-    /// Starts the consumer of `DirectReplyTo.name`.
+    /// Handles a `basic.consume` of the pseudo-queue `DirectReplyTo.name`: creates the channel's hidden reply queue and
+    /// starts a consumer on it.
+    /// - Throws: If the consumer uses manual acks, or the channel already consumes replies.
     func consumeReplies(_ consume: BasicConsume) throws(ProtocolException) {
         guard consume.noAck else { throw ProtocolException(.preconditionFailed, "reply consumer cannot acknowledge") }
         guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
@@ -88,12 +90,14 @@ extension Node {
     /// Answers a `queue.declare` of a reply address, which an RPC server uses to check that its client is still
     /// connected. Declaring `DirectReplyTo.name` itself always succeeds, because some libraries declare every queue
     /// that they consume from.
+    ///
+    /// Returns nil if the address is on another node, which then answers later.
     func declareReplies(
         _ request: NodeRequest, _ name: String, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
         let successAnswer = NodeAnswer.declared(queue: name, messages: 0, consumers: 1)
         guard name != DirectReplyTo.name else { return successAnswer }
-        guard let queue = ReplyAddress(name).flatMap({ replyQueue(at: $0, in: host) }) else {
+        guard let address = ReplyAddress(name), let queue = replyQueue(at: address, in: host) else {
             throw .noQueue(name, host.name)
         }
         return queue.isLocal ? successAnswer : try queue.carryOut(request, from: origin)
@@ -102,8 +106,9 @@ extension Node {
     /// The reply queue at an address. For an address on another node, this returns a temporary proxy, because only that
     /// node knows whether the queue exists.
     func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
-        guard address.node != number else {
-            return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }
+        if address.node == number {
+            guard let localQueue = queue(id: address.id), localQueue.virtualHost === host else { return nil }
+            return localQueue
         }
         guard let cluster, cluster.peersUp.contains(address.node) else { return nil }
         return Queue(at: address, in: host, node: self)
@@ -111,6 +116,7 @@ extension Node {
 }
 
 extension Queue {
+    /// Creates the reply queue for an address on this node, or a proxy for it if the address is on another node.
     fileprivate convenience init(at address: ReplyAddress, in host: VirtualHost, node: Node) {
         var settings = QueueDefinition()
         if address.node != node.number { settings.home = QueueHome(node: address.node, incarnation: 0) }

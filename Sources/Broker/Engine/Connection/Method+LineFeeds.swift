@@ -17,6 +17,7 @@ extension Method {
         }
     }
 
+    /// Returns a copy of `method` without carriage returns and line feeds in the given name fields.
     private func stripped<Payload>(_ method: Payload, _ names: WritableKeyPath<Payload, String>...) -> Payload {
         var method = method
         for name in names { method[keyPath: name] = method[keyPath: name].withoutLineFeeds }

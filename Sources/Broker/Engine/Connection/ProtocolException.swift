@@ -23,6 +23,7 @@ struct ProtocolException: Error {
         ProtocolException(.notFound, "no exchange '\(name)' in vhost '\(virtualHost)'")
     }
 
+    /// The error for using a queue that is exclusive to another connection.
     static func locked(_ name: String, _ virtualHost: String) -> ProtocolException {
         ProtocolException(
             .resourceLocked,
@@ -31,6 +32,7 @@ struct ProtocolException: Error {
                 + "declaration.")
     }
 
+    /// The error for redeclaring an object with a different value for `argument`. `kind` is "queue" or "exchange".
     static func inequivalent(
         _ argument: String, _ kind: String, _ name: String, _ virtualHost: String, received: String, current: String
     ) -> ProtocolException {
@@ -40,9 +42,9 @@ struct ProtocolException: Error {
                 + "current is \(current)")
     }
 
-    static func wrongUserID(_ named: String, _ user: String) -> ProtocolException {
+    static func wrongUserID(_ claimedUser: String, _ user: String) -> ProtocolException {
         ProtocolException(
-            .preconditionFailed, "user_id property set to '\(named)' but authenticated user was '\(user)'")
+            .preconditionFailed, "user_id property set to '\(claimedUser)' but authenticated user was '\(user)'")
     }
 
     static func unknownDeliveryTag(_ tag: UInt64) -> ProtocolException {

@@ -34,8 +34,18 @@ struct Unacked: ~Copyable {
         /// A 128-bit map with a bit set for each slot whose delivery is not settled. Slots 0 to 63 are in the first
         /// word, and slots 64 to 127 in the second.
         var bits: SIMD2<UInt64> = .zero
+
+        @inline(__always)
+        func isOccupied(_ slot: Int) -> Bool { bits[slot >> 6] >> UInt64(slot & 63) & 1 == 1 }
+
+        @inline(__always)
+        mutating func markOccupied(_ slot: Int) { bits[slot >> 6] |= 1 << UInt64(slot & 63) }
+
+        @inline(__always)
+        mutating func markFree(_ slot: Int) { bits[slot >> 6] &= ~(1 << UInt64(slot & 63)) }
     }
 
+    /// A tag that is shifted right by this many bits gives the number of its block.
     private static var shift: UInt64 { 7 }
     private static var slotCount: Int { 128 }
     /// The number of freed blocks in `blocks` above which the array is compacted.
@@ -52,7 +62,7 @@ struct Unacked: ~Copyable {
     private var heldAfter: UInt64 = 0
     /// The number of deliveries that are held, or pending in a transaction.
     private(set) var count = 0
-    /// A settlement of all held deliveries up to a tag (`multiple`), while it is being applied over several ticks.
+    /// An ack or nack with `multiple` that covers so many deliveries that it is being applied over several ticks.
     var decided: (upTo: UInt64, settlement: Settlement)?
 
     deinit {
@@ -74,11 +84,11 @@ struct Unacked: ~Copyable {
         if blocks.isEmpty || blocks[blocks.count - 1].number != blockNumber || blocks[blocks.count - 1].slots == nil {
             addBlock(blockNumber)
         }
-        let slot = Int(delivery.tag & UInt64(Self.slotCount - 1))
+        let slot = Self.slot(of: delivery.tag)
         let lastBlock = blocks.count - 1
         blocks[lastBlock].slots?[slot] = delivery
         blocks[lastBlock].live &+= 1
-        blocks[lastBlock].bits[slot >> 6] |= 1 << UInt64(slot & 63)
+        blocks[lastBlock].markOccupied(slot)
         count &+= 1
     }
 
@@ -101,12 +111,13 @@ struct Unacked: ~Copyable {
         return slots[slot]
     }
 
-    /// Moves a delivery out of a transaction that was rolled back.
+    /// Undoes `suspend` after a rollback, so that the client holds the delivery again.
     mutating func resume(_ tag: UInt64) {
         guard let (block, slot) = place(of: tag), let slots = blocks[block].slots, slots[slot].state == .pending else {
             return
         }
         slots[slot].state = .held
+        // `firstHeld` may have moved past this tag while it was pending, and must find it again.
         heldAfter = min(heldAfter, tag - 1)
     }
 
@@ -121,7 +132,7 @@ struct Unacked: ~Copyable {
             // When the budget is used up, return the last tag before this block.
             guard budget > 0 else { return (blocks[block].number << Self.shift) - 1 }
             if let slots = blocks[block].slots {
-                for slot in 0..<Self.slotCount where blocks[block].bits[slot >> 6] & 1 << UInt64(slot & 63) != 0 {
+                for slot in 0..<Self.slotCount where blocks[block].isOccupied(slot) {
                     guard slots[slot].tag > tag else { continue }
                     let queue = slots[slot].queue.takeUnretainedValue()
                     if let changed = change(slots[slot], queue) { slots[slot].entry = changed }
@@ -150,7 +161,8 @@ struct Unacked: ~Copyable {
         return true
     }
 
-    /// Whether the delivery with `tag` is unsettled, is the given message, and is journaled in the given segment.
+    /// Whether the unsettled delivery with `tag` carries the message `name`, and that message is journaled in
+    /// `segment`.
     func holds(_ tag: UInt64, _ name: MessageName, in segment: UInt64) -> Bool {
         guard let (block, slot) = place(of: tag), let delivery = blocks[block].slots?[slot] else { return false }
         return delivery.entry.sequence == name.sequence
@@ -164,13 +176,15 @@ struct Unacked: ~Copyable {
         return delivery
     }
 
-    /// Returns the lowest tag that the client has not settled, or nil if there is none up to `limit`.
+    /// Returns the lowest tag that the client has not settled, or nil if there is none up to `limit`. Deliveries that
+    /// are pending in a transaction are skipped, and `heldAfter` moves past them so that the next call need not visit
+    /// them.
     mutating func firstHeld(upTo limit: UInt64) -> UInt64? {
         guard count > 0, limit > heldAfter else { return nil }
         var block = max(first, lowerBound((heldAfter + 1) >> Self.shift))
         while block < blocks.count {
             if let slots = blocks[block].slots {
-                let base = blocks[block].number << Self.shift
+                let firstTagOfBlock = blocks[block].number << Self.shift
                 // The bitmap has two halves of 64 slots. Visit the set bits of each, lowest first.
                 for half in 0...1 {
                     var bits = blocks[block].bits[half]
@@ -178,7 +192,7 @@ struct Unacked: ~Copyable {
                         let slot = half * 64 + bits.trailingZeroBitCount
                         // Clear the lowest set bit.
                         bits &= bits - 1
-                        let tag = base + UInt64(slot)
+                        let tag = firstTagOfBlock + UInt64(slot)
                         guard tag > heldAfter else { continue }
                         guard tag <= limit else { return nil }
                         if slots[slot].state == .held { return tag }
@@ -203,9 +217,13 @@ struct Unacked: ~Copyable {
         return blocks[block].slots?[slot].state == .held
     }
 
-    // MARK: Places
+    // MARK: Positions
 
-    /// Where the delivery with `tag` lies, if it is not settled.
+    /// The slot that a tag has within its block.
+    @inline(__always)
+    private static func slot(of tag: UInt64) -> Int { Int(tag & UInt64(slotCount - 1)) }
+
+    /// The index in `blocks` and the slot of the delivery with `tag`; nil if there is no such unsettled delivery.
     @inline(__always)
     private func place(of tag: UInt64) -> (block: Int, slot: Int)? {
         guard first < blocks.count else { return nil }
@@ -220,8 +238,8 @@ struct Unacked: ~Copyable {
             if blocks[index].number != number { index = lowerBound(number) }
             guard index < blocks.count, blocks[index].number == number else { return nil }
         }
-        let slot = Int(tag & UInt64(Self.slotCount - 1))
-        guard blocks[index].bits[slot >> 6] >> UInt64(slot & 63) & 1 == 1 else { return nil }
+        let slot = Self.slot(of: tag)
+        guard blocks[index].isOccupied(slot) else { return nil }
         return (index, slot)
     }
 
@@ -233,7 +251,8 @@ struct Unacked: ~Copyable {
         return (first, bits[0] != 0 ? bits[0].trailingZeroBitCount : 64 + bits[1].trailingZeroBitCount)
     }
 
-    /// The first block at or after `first` whose number is at least `number`.
+    /// The index of the first block at or after `first` whose number is at least `number`; `blocks.count` if there is
+    /// none.
     private func lowerBound(_ number: UInt64) -> Int {
         var low = first
         var high = blocks.count
@@ -247,13 +266,14 @@ struct Unacked: ~Copyable {
     @inline(__always)
     private mutating func remove(_ block: Int, _ slot: Int) {
         count &-= 1
-        blocks[block].bits[slot >> 6] &= ~(1 << UInt64(slot & 63))
+        blocks[block].markFree(slot)
         blocks[block].live &-= 1
         if blocks[block].live == 0 { freeBlock(block) }
     }
 
     // MARK: Blocks
 
+    /// Makes the block with this number the last one, and gives it storage for its slots.
     @inline(never)
     private mutating func addBlock(_ number: UInt64) {
         let slots = spare ?? .allocate(capacity: Self.slotCount)
@@ -268,6 +288,8 @@ struct Unacked: ~Copyable {
         }
     }
 
+    /// Releases the storage of a block that has become empty. The block itself stays in `blocks`, so that the others
+    /// keep their indices, until all blocks are empty or too many freed ones have accumulated.
     @inline(never)
     private mutating func freeBlock(_ block: Int) {
         if let slots = blocks[block].slots {

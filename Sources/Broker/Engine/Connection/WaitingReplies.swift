@@ -12,6 +12,7 @@ final class WaitingReplies {
     private var behindSince: [UInt64: Instant] = [:]
     /// An upper bound on the replies' memory: the last exact count plus everything that has arrived since.
     private var bytesAtMost = 0
+    /// Whether a task that runs `dropExcessReplies` is scheduled.
     private var isDropping = false
 
     init(node: Node) { self.node = node }
@@ -21,11 +22,13 @@ final class WaitingReplies {
     /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
         // order-free: the result is sorted below.
-        let backlogs = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
-        return backlogs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
+        let backlogs = behindSince.filter { queueID, _ in (node.queue(id: queueID)?.readyCount ?? 0) > 0 }
+        let oldestFirst = backlogs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
+        return oldestFirst.compactMap { queueID, _ in node.queue(id: queueID) }
     }
 
-    /// Appends a reply to a queue on this node, and retains the reply's record.
+    /// Appends a reply to a queue on this node, and retains the reply's record. If the replies may now use too much
+    /// memory, this schedules a task that drops some.
     func append(_ record: RecordPosition, to queue: Queue) {
         // Store the reply's whole size as the entry's `bodyBytes`, because a reply may have large properties and no
         // body.

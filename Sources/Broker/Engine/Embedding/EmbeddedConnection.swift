@@ -97,8 +97,8 @@ public final class EmbeddedConnection: Sendable {
         }
     }
 
-    /// Runs `work` on the node's loop and waits for its completion. Refuses names longer than 255 bytes, because a
-    /// truncated name could refer to another queue.
+    /// Runs `work` on the node's loop and waits for its completion. `names` are the names and routing keys that `work`
+    /// sends. The call is refused if one exceeds 255 bytes, because a truncated name could refer to another queue.
     private func call(
         naming names: String..., work: @escaping @Sendable (Node, @escaping EmbeddedWire.Completion) -> Void
     ) async throws(BrokerError) {
@@ -143,13 +143,14 @@ public struct EmbeddedDelivery: Sendable {
         try await settle(BasicReject(deliveryTag: tag, requeue: requeue))
     }
 
+    /// Sends an ack or a reject. The broker does not answer these, so this returns as soon as the method is sent.
     private func settle(_ method: some MethodPayload & Sendable) async throws(BrokerError) {
-        let isAlive = await withCheckedContinuation { continuation in
+        let wasSent = await withCheckedContinuation { continuation in
             loop.perform { [wire] node in
                 continuation.resume(returning: node != nil && wire.sendWithoutReply(method))
             }
         }
-        if !isAlive { throw .stopped }
+        if !wasSent { throw .stopped }
     }
 }
 

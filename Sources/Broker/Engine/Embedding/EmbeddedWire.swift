@@ -14,18 +14,27 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     private var credentials = (user: "", password: "")
     /// The calls that wait for a reply on the channel, oldest first.
     private var calls: [Completion] = []
+    /// The publishes that wait for their confirm, by sequence number.
     private var publishes: [UInt64: Completion] = [:]
     private var lastPublish: UInt64 = 0
     private var firstUnconfirmed: UInt64 = 1
     /// The sequence numbers of returned publishes, read from their message-id. Each of these publishes fails when its
     /// confirm arrives.
     private var returnedPublishes: Set<UInt64> = []
-    private var consumers: [String: (any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = [:]
+    private var consumers: [String: ConsumerStream] = [:]
     /// Consumers that wait for `basic.consume-ok`, oldest first.
-    private var startingConsumers: [(any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = []
+    private var startingConsumers: [ConsumerStream] = []
     private var content: PartialContent?
 
+    /// The stream that gets a consumer's deliveries, and the loop on which they are settled.
+    private struct ConsumerStream {
+        let loop: any NodeLoop
+        let continuation: AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation
+    }
+
+    /// A delivered or returned message whose frames are still arriving.
     private struct PartialContent {
+        /// Nil for a returned message.
         let deliver: BasicDeliver?
         var bodySize = 0
         var body: [UInt8] = []
@@ -33,6 +42,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
 
     // MARK: Requests
 
+    /// Starts the AMQP handshake. `completed` is called once the channel is open and in confirm mode, or on a failure.
     func connect(to node: Node, user: String, password: String, _ completed: @escaping Completion) {
         self.node = node
         connectCompletion = completed
@@ -57,6 +67,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         return true
     }
 
+    /// Publishes a mandatory message, and calls `completed` when its confirm arrives. The sequence number is also sent
+    /// as the message-id, because a `basic.return` does not say which publish it belongs to.
     func publish(
         _ body: [UInt8], exchange: String, routingKey: String, persistent: Bool, _ completed: @escaping Completion
     ) {
@@ -87,7 +99,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     ) {
         guard connection != nil else { return completed(.failure(.stopped)) }
         send(BasicQos(prefetchCount: prefetch)) { _ in }
-        startingConsumers.append((loop, continuation))
+        startingConsumers.append(ConsumerStream(loop: loop, continuation: continuation))
         send(BasicConsume(queue: queue), completed)
     }
 
@@ -96,6 +108,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         failAll(.stopped)
     }
 
+    /// Passes the frames that `fill` writes to the node. Bytes that the node does not take now stay in `pendingBytes`.
     private func write(_ fill: (inout WireWriter) -> Void) {
         guard let connection, let node else { return }
         var writer = WireWriter()
@@ -110,6 +123,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
 
     // MARK: Replies
 
+    /// Called by the node when the connection has bytes to send or its state has changed.
     func update(_ connection: Connection) {
         // Handling a reply may send a method that is answered at once: read until nothing is left.
         while true {
@@ -157,6 +171,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         }
     }
 
+    /// Handles a method from the broker: takes the next step of the handshake, or completes whatever waits for the
+    /// method.
     private func receive(_ method: Method) {
         switch method {
         case .connectionStart:
@@ -186,7 +202,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             if !startingConsumers.isEmpty { consumers[consumeOK.consumerTag] = startingConsumers.removeFirst() }
             completeCall()
         case .basicCancel(let cancel):
-            if let (_, continuation) = consumers.removeValue(forKey: cancel.consumerTag) { continuation.finish() }
+            consumers.removeValue(forKey: cancel.consumerTag)?.continuation.finish()
         case .channelOpenOK:
             break
         default:
@@ -210,12 +226,15 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         write { $0.writeMethodFrame(method, channel: 0) }
     }
 
+    /// Completes the oldest waiting call, because the broker replies in the order of the requests.
     private func completeCall() {
         guard !calls.isEmpty else { return }
         let completed = calls.removeFirst()
         completed(.success(()))
     }
 
+    /// Completes the publish with `tag`, and with `multiple` all earlier ones too. A publish that was returned fails,
+    /// whatever `result` is.
     private func completePublishes(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
         let first = multiple ? firstUnconfirmed : tag
         for number in first...max(tag, first) {
@@ -226,17 +245,19 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         if multiple { firstUnconfirmed = tag + 1 }
     }
 
+    /// If the whole body has arrived, passes a delivery to its consumer. The body of a returned message is discarded.
     private func finishContent() {
         guard let message = content, message.body.count >= message.bodySize else { return }
         content = nil
-        guard let deliver = message.deliver, let (loop, continuation) = consumers[deliver.consumerTag] else { return }
-        continuation.yield(
+        guard let deliver = message.deliver, let consumer = consumers[deliver.consumerTag] else { return }
+        consumer.continuation.yield(
             EmbeddedDelivery(
                 body: message.body, isRedelivered: deliver.redelivered, exchange: deliver.exchange,
-                routingKey: deliver.routingKey, tag: deliver.deliveryTag, loop: loop, wire: self))
+                routingKey: deliver.routingKey, tag: deliver.deliveryTag, loop: consumer.loop, wire: self))
     }
 
-    /// Fails everything that waits; further calls fail at once.
+    /// Closes the connection, fails all waiting calls and publishes, and ends the consumers' streams. Later calls fail
+    /// at once.
     private func failAll(_ error: BrokerError) {
         connection?.transportClosed()
         connection = nil
@@ -251,6 +272,6 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         startingConsumers = []
         let activeConsumers = consumers.sorted { $0.key < $1.key }
         consumers = [:]
-        for (_, (_, continuation)) in activeConsumers { continuation.finish() }
+        for (_, consumer) in activeConsumers { consumer.continuation.finish() }
     }
 }

@@ -39,6 +39,8 @@ final class ChangeSequence {
         self.request = request
     }
 
+    /// Begins all steps of the next slice, and runs again once they have all been answered. Answers the sequence's own
+    /// request when no step is left.
     private func proceed(in node: Node) {
         // A node that is shutting down has already answered the request.
         guard !node.isShuttingDown else { return }
@@ -64,6 +66,7 @@ final class ChangeSequence {
         }
     }
 
+    /// Submits a step to the node. A successful change of a user or a permission is also logged.
     private func begin(_ step: Step, in node: Node, completed: @escaping (NodeAnswer) -> Void) {
         switch step {
         case .request(let request, let vhost): node.request(request, in: vhost, completed: completed)
@@ -75,6 +78,8 @@ final class ChangeSequence {
         }
     }
 
+    /// Removes and returns the steps to begin next; nil when the sequence is over. During an import, this inserts steps
+    /// that tell all nodes that the import is still running, or has ended.
     private func nextSlice(in node: Node) -> ArraySlice<Step>? {
         guard let stage = stages.first else {
             // The last step of an import tells the nodes that it is over.

@@ -12,6 +12,7 @@ final class ClassicFetch {
     private let classic: ClassicQueue
     private let count: Int
     private let mode: AckMode
+    /// The most bytes of each body to return; nil for whole bodies.
     private let truncate: Int?
     private var entriesToRequeue: [QueueEntry] = []
     private(set) var messages: [FetchedMessage] = []
@@ -37,6 +38,7 @@ final class ClassicFetch {
                 source.putBack(first)
                 fetchAll(in: node, completed)
             case .failed(let exception): completed(.failure(exception))
+            // The queue has no message to give.
             default: completed(.success([]))
             }
         }
@@ -67,6 +69,7 @@ final class ClassicFetch {
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }
+            // If part of the body must first be read from the disk, try again in a later tick.
             guard node.hasBody(entry, upTo: truncate) else {
                 queue.putBack(entry)
                 return false
@@ -78,10 +81,15 @@ final class ClassicFetch {
             sliceBytesLeft -= message.payload.count + Self.messageOverheadBytes
             if sliceBytesLeft <= 0 { return false }
         }
+        requeueHeldEntries()
+        return true
+    }
+
+    /// Requeues the messages that `mode` leaves in the queue. They are held until the end so that none is read twice.
+    private func requeueHeldEntries() {
         queue.pendingGets -= entriesToRequeue.count
         for entry in entriesToRequeue { queue.requeue(entry) }
         entriesToRequeue = []
-        return true
     }
 
     /// Counts a message that has been read. Then removes it, or holds it to be requeued at the end, as `mode` asks.
@@ -119,18 +127,21 @@ extension Node {
         return true
     }
 
+    /// Describes a message for the management API, with at most `truncate` bytes of its body. Those bytes must already
+    /// be in memory.
     func message(_ entry: QueueEntry, in queue: Queue, truncate: Int?) -> FetchedMessage {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
-        let key = PublishMethod(key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
+        let destination = PublishMethod(
+            key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
         let header = UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
         let wantedBytes = min(shape.bodyBytes, truncate ?? shape.bodyBytes)
         let payload = copyBody(of: bytes, shape, count: wantedBytes)
         // The header was validated when the message was published.
         let properties = (try? ContentHeader(decoding: header))?.properties
         return FetchedMessage(
-            exchange: key.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
-            routingKey: key.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
+            exchange: destination.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
+            routingKey: destination.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
             redelivered: entry.isRedelivered, payload: payload, payloadBytes: shape.bodyBytes,
             properties: properties?.json ?? [:], messagesLeft: queue.readyCount)
     }

@@ -30,7 +30,8 @@ package struct ClusterMemberAccess: Sendable {
 }
 
 extension Node {
-    /// A watched queue for the timeline, without its recorded data; nil if the queue does not exist.
+    /// Describes a queue's type, leader and members for the failover timeline, without any recorded confirms. Returns
+    /// nil if the queue does not exist.
     package func timelineQueue(_ id: QueueID) -> ClusterTimeline.Queue? {
         guard let queue = topology.virtualHosts[id.vhost]?.queuesByName[id.name] else { return nil }
         if queue.settings.isQuorum { return quorumTimeline(of: queue, id) }

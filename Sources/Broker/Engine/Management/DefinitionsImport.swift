@@ -14,7 +14,7 @@ struct DefinitionsImport {
         /// The queues by name. The value says whether the queue is exclusive.
         var queues = NameTable<Bool>()
         /// The queues from before the import, which may have messages.
-        var present: [QueueInfo] = []
+        var existingQueues: [QueueInfo] = []
         /// The vhost's queue limit and default queue type, as they apply while the import declares its queues.
         var queueLimit: Int?
         var isQuorumByDefault = false
@@ -45,7 +45,8 @@ struct DefinitionsImport {
     private let target: String?
     private var vhosts = NameTable<Contents>()
 
-    /// Throws `EndpointError.refused` for the first item that cannot be added, with a reason that names the item.
+    /// Plans the import. `settings`, `queues` and `exchanges` are what the broker has now.
+    /// - Throws: `EndpointError.refused` for the first item that cannot be added, with a reason that names the item.
     init(
         _ definitions: BrokerDefinitions, into target: String?, settings: SettingsCopy, queues: [QueueInfo],
         exchanges: [ExchangeInfo]
@@ -75,7 +76,7 @@ struct DefinitionsImport {
         }
         for queue in queues {
             vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true
-            vhosts[queue.vhost]?.present.append(queue)
+            vhosts[queue.vhost]?.existingQueues.append(queue)
         }
         let currentSettings = settings.list([.vhost, .vhostLimit], vhost: target)
         for vhost in currentSettings.vhosts {
@@ -91,6 +92,7 @@ struct DefinitionsImport {
     /// after ordinary policies.
     var stages: [[Step]] {
         let sortedPolicies = policies.sorted { one, other in
+            // An ordinary policy is a `setPolicy`, and an operator policy is a `setSetting`.
             switch (one.change, other.change) {
             case (.setPolicy, .setSetting): true
             case (.setSetting, .setPolicy): false
@@ -115,6 +117,8 @@ struct DefinitionsImport {
 
     // MARK: Settings
 
+    /// Validates the users, vhosts, permissions and parameters, and plans their changes. An import into a single vhost
+    /// takes only the parameters. `copy` holds the broker's current settings.
     private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
         var settings = target == nil ? Self.settings(of: definitions) : []
         // Skip the users that the broker was started with, because they are never stored. A stored copy would be hidden
@@ -133,6 +137,8 @@ struct DefinitionsImport {
     private mutating func add(checked setting: Setting, to copy: SettingsCopy) throws(EndpointError) {
         switch setting {
         case .vhost(let vhost):
+            // Create a new vhost without its metadata first. The metadata includes the default queue type, which must
+            // not apply to the imported queues.
             if !copy.has(vhost: vhost.name) {
                 firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
             }
@@ -154,15 +160,18 @@ struct DefinitionsImport {
         }
     }
 
-    /// The settings that only the definitions of a whole broker have.
+    /// The users with their limits, the vhosts, the permissions and the global parameters. Only the definitions of a
+    /// whole broker contain these.
     private static func settings(of definitions: BrokerDefinitions) -> [Setting] {
         // Before 3.6, RabbitMQ hashed all passwords with MD5, and its definitions did not name the algorithm (RabbitMQ,
         // "Credentials and Passwords").
         let version = definitions.rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
-        let isMD5 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
+        let usesMD5ByDefault = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
         var settings: [Setting] = []
         for var user in definitions.users ?? [] {
-            if isMD5, user.hashingAlgorithm == nil { user.hashingAlgorithm = PasswordHash.Algorithm.md5.rawValue }
+            if usesMD5ByDefault, user.hashingAlgorithm == nil {
+                user.hashingAlgorithm = PasswordHash.Algorithm.md5.rawValue
+            }
             settings.append(.user(user))
             for (name, value) in user.limits.sorted(by: { $0.key < $1.key }) {
                 settings.append(.userLimit(LimitInfo(owner: user.name, name: name, value: value)))
@@ -176,9 +185,10 @@ struct DefinitionsImport {
 
     // MARK: Topology
 
-    /// The vhost that an item goes into.
-    private func vhost(_ named: String?, of item: String) throws(EndpointError) -> String {
-        guard let name = target ?? named else { throw .refused(item, reason: "it names no vhost") }
+    /// The vhost that an item goes into: the import's target, or else the one that the item names. `item` describes the
+    /// item in errors.
+    private func vhost(_ ownVhost: String?, of item: String) throws(EndpointError) -> String {
+        guard let name = target ?? ownVhost else { throw .refused(item, reason: "it names no vhost") }
         guard vhosts[name] != nil else { throw .notFound("vhost '\(name)'") }
         return name
     }
@@ -199,7 +209,7 @@ struct DefinitionsImport {
 
     /// Chooses when to set a policy, by how it affects the existing queues.
     private func phase(of policy: Policy, in vhost: String) -> Phase {
-        let existingQueues = vhosts[vhost]?.present ?? []
+        let existingQueues = vhosts[vhost]?.existingQueues ?? []
         var budget = Pattern.Budget()
         let pattern = try? Pattern(policy.pattern)
         // If the matching limit is reached, assume that the pattern matches.
@@ -215,11 +225,14 @@ struct DefinitionsImport {
             }
             return onlyAffectsPlacement ? .early : .late
         }
+        // The policy replaces one of the same name, but no longer matches that policy's queues.
         if existingQueues.contains(where: hasPolicyOfSameName) { return .last }
+        // An alternate exchange needs its bindings before it receives messages.
         if policy.definition[ExchangeArguments.alternate] != nil { return .late }
         return .early
     }
 
+    /// Validates an exchange and plans its declaration. Built-in exchanges and those that already exist are skipped.
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
         let name = exchange.name
         let vhost = try vhost(exchange.vhost, of: "exchange '\(exchange.name)'")
@@ -241,6 +254,7 @@ struct DefinitionsImport {
             .request(.declareExchange(name: name, type: type, settings: flags, passive: false), vhost: vhost))
     }
 
+    /// Validates a queue and plans its declaration. Server-named queues and those that already exist are skipped.
     private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
         let name = queue.name
         let vhost = try vhost(queue.vhost, of: "queue '\(queue.name)'")
@@ -255,16 +269,19 @@ struct DefinitionsImport {
         if vhosts[vhost]?.isQuorumByDefault == true, definition.takesDefaultType { definition.makeQuorum() }
         do throws(ProtocolException) {
             try QueueArguments.check(definition, queue: name, virtualHost: vhost)
-            if let limit = vhosts[vhost]?.queueLimit, vhosts[vhost]?.queues.count ?? 0 >= limit {
+            let queueCount = vhosts[vhost]?.queues.count ?? 0
+            if let limit = vhosts[vhost]?.queueLimit, queueCount >= limit {
                 throw .queueLimit(limit, name, vhost)
             }
         } catch {
             throw .refused(item, reason: error.explanation)
         }
+        // Record the queue, as not exclusive, for the bindings and the queue limit.
         vhosts[vhost]?.queues[name] = false
         declarations.append(.request(.declareQueue(name: name, settings: definition, passive: false), vhost: vhost))
     }
 
+    /// Validates a binding against the existing and the planned exchanges and queues, and plans it.
     private mutating func add(_ binding: BrokerDefinitions.Binding) throws(EndpointError) {
         let vhost = try vhost(binding.vhost, of: "a binding of exchange '\(binding.source)'")
         let info = BindingInfo(

@@ -20,8 +20,9 @@ extension EmbeddedEndpoint {
         try await change(.deleteVirtualHost(name: name), about: "vhost '\(name)'")
     }
 
+    /// Applies a topology change and waits for the result. `resource` names the affected object in errors.
     func change(_ change: TopologyChange, about resource: String) async throws(EndpointError) {
-        _ = try await outcome(about: resource) { $0.change(change, completed: $1) }
+        _ = try await outcome(about: resource) { node, completed in node.change(change, completed: completed) }
     }
 
     /// Declares an exchange.
@@ -72,6 +73,8 @@ extension EmbeddedEndpoint {
         _ = try await carryOut(.unbind(exchange: binding.source, engineBinding), in: binding.vhost, about: resource)
     }
 
+    /// Checks a binding's names, and returns the text that describes the binding in errors.
+    /// - Throws: `refused` if the binding involves the default exchange, or its routing key is too long.
     static func resource(of binding: BindingInfo) throws(EndpointError) -> String {
         let resource =
             "the binding from '\(binding.source)' to '\(binding.destination)' in vhost '\(binding.vhost)'"
@@ -106,8 +109,8 @@ extension EmbeddedEndpoint {
     ) async throws(EndpointError) -> [FetchedMessage] {
         let resource = Self.title(queue: queue, vhost)
         try await permit(.get(queue: queue, noAck: false), in: vhost, about: resource)
-        let outcome: Result<[FetchedMessage], EndpointError> = try await ask(try await home(of: queue, vhost)) {
-            node, reply in
+        let homeLoop = try await home(of: queue, vhost)
+        let outcome: Result<[FetchedMessage], EndpointError> = try await ask(homeLoop) { node, reply in
             guard let sourceQueue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else {
                 return reply(.failure(.notFound(resource)))
             }
@@ -141,19 +144,23 @@ extension EmbeddedEndpoint {
     /// Closes a client's connection; the client is told the reason (320 CONNECTION_FORCED).
     /// - Throws: `notFound` if there is no such connection; `forbidden` if the user may not close the connection.
     package func closeConnection(name: String, reason: String) async throws(EndpointError) {
-        // For each node: true if it closed the connection, false if the user may not close it, and nil if the
-        // connection is not on that node.
-        let outcomes: [Bool?] = try await askAll { node, reply in
+        let outcomes: [CloseOutcome] = try await askAll { node, reply in
             guard let connection = node.clientConnections.first(where: { $0.name == name }) else {
-                return reply(.some(nil))
+                return reply(.notOnThisNode)
             }
-            if let account, !account.has(.administrator), !account.isNamed(connection.user) { return reply(false) }
+            // Only an administrator may close another user's connection.
+            if let account, !account.has(.administrator), !account.isNamed(connection.user) { return reply(.forbidden) }
             connection.fail(ProtocolException(.connectionForced, reason))
             node.noteDirty(connection)
-            reply(true)
+            reply(.closed)
         }
-        if outcomes.contains(false) { throw .forbidden("connection '\(name)'", tagNeeded: "administrator") }
-        guard outcomes.contains(true) else { throw .notFound("connection '\(name)'") }
+        if outcomes.contains(.forbidden) { throw .forbidden("connection '\(name)'", tagNeeded: "administrator") }
+        guard outcomes.contains(.closed) else { throw .notFound("connection '\(name)'") }
+    }
+
+    /// One node's answer to a request to close a connection.
+    private enum CloseOutcome: Equatable, Sendable {
+        case closed, forbidden, notOnThisNode
     }
 }
 

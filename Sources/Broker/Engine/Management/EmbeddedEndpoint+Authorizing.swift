@@ -10,15 +10,16 @@ extension EmbeddedEndpoint: Authorizing {
     /// - Throws: `EndpointError.unreachable` if no running node has caught up since its start.
     package func account(of user: String) async throws(EndpointError) -> Account? {
         let lookUp: @Sendable (Node, @escaping @Sendable (Lookup?) -> Void) -> Void = { node, reply in
-            guard node.cluster?.hasServed ?? true else { return reply(nil) }
-            reply(Lookup(account: node.account(of: user), isServing: node.isServing, index: node.topology.index))
+            let hasCaughtUpSinceStart = node.cluster?.hasServed ?? true
+            guard hasCaughtUpSinceStart else { return reply(nil) }
+            let account = node.account(of: user)
+            reply(Lookup(account: account, isServing: node.isServing, metadataIndex: node.topology.index))
         }
         if let ownLookup = await loop.ask(lookUp), ownLookup.isServing { return ownLookup.account }
         var newestLookup: Lookup?
         for member in cluster?.members ?? [] where member.isReachable {
-            if let lookup = await member.loop.ask(lookUp), lookup.index >= newestLookup?.index ?? 0 {
-                newestLookup = lookup
-            }
+            guard let lookup = await member.loop.ask(lookUp) else { continue }
+            if lookup.metadataIndex >= (newestLookup?.metadataIndex ?? 0) { newestLookup = lookup }
         }
         guard let newestLookup else { throw .unreachable(address, reason: "no node that runs knows the users") }
         return newestLookup.account
@@ -27,7 +28,7 @@ extension EmbeddedEndpoint: Authorizing {
     private struct Lookup: Sendable {
         let account: Account?
         let isServing: Bool
-        let index: UInt64
+        let metadataIndex: UInt64
     }
 
     /// Returns a copy of this endpoint that is restricted to what `account` may see and do.
@@ -37,7 +38,9 @@ extension EmbeddedEndpoint: Authorizing {
         return endpoint
     }
 
+    /// Whether the endpoint's user may see the queues, exchanges, bindings and policies of a vhost.
     func sees(contentsOf vhost: String) -> Bool { account?.sees(contentsOf: vhost) ?? true }
+    /// Whether the endpoint's user may see the connections, channels and consumers of `user`.
     func sees(clientsOf user: String?) -> Bool { account?.sees(clientsOf: user) ?? true }
 
     /// Throws unless the user's permissions allow a request about `resource`.
@@ -55,14 +58,16 @@ extension EmbeddedEndpoint: Authorizing {
         let refusal = try await refusal(in: vhost) { rights throws(ProtocolException) in
             try rights.checkPublish(to: exchange, key: message.routingKey)
             try rights.checkPublish(to: exchange, copies: message.copies)
-            if let named = message.properties["user_id"]?.stringValue, !account.isNamed(named), !rights.impersonates {
-                throw .wrongUserID(named, account.user.name)
-            }
+            guard let claimedUser = message.properties["user_id"]?.stringValue else { return }
+            let mayClaimUser = account.isNamed(claimedUser) || rights.impersonates
+            if !mayClaimUser { throw .wrongUserID(claimedUser, account.user.name) }
         }
         if let refusal { throw .refused(resource, reason: "\(refusal.code.rawValue) \(refusal.text)") }
     }
 
-    /// Why a check of the user's rights fails; nil if it passes, or if the endpoint does not act for a user.
+    /// Runs `check` on the user's rights in a vhost, and returns the exception that it throws. Returns nil if the check
+    /// passes, or if the endpoint does not act for a user.
+    /// - Throws: If the vhost does not exist, or the node cannot answer.
     private func refusal(
         in vhost: String, _ check: @escaping @Sendable (Rights) throws(ProtocolException) -> Void
     ) async throws(EndpointError) -> ProtocolException? {
@@ -71,10 +76,8 @@ extension EmbeddedEndpoint: Authorizing {
             // Refuse if this node is not serving clients. Its permissions may be out of date, and a request that they
             // wrongly allow could still be forwarded to a node that is serving.
             guard node.isServing else {
-                return reply(
-                    .failure(
-                        .refused("vhost '\(vhost)'", reason: ProtocolException.notServing(node.configuration.name).text)
-                    ))
+                let reason = ProtocolException.notServing(node.configuration.name).text
+                return reply(.failure(.refused("vhost '\(vhost)'", reason: reason)))
             }
             guard let host = node.topology.virtualHosts[vhost] else {
                 return reply(.failure(.notFound("vhost '\(vhost)'")))
@@ -89,7 +92,8 @@ extension EmbeddedEndpoint: Authorizing {
         return try result.get()
     }
 
-    /// The overview without the figures that would count other users' vhosts and clients.
+    /// For a user without the `monitoring` tag, removes the listeners and the figures that would count other users'
+    /// vhosts and clients.
     func limited(_ overview: Overview) -> Overview {
         guard let account, !account.has(.monitoring) else { return overview }
         var overview = overview
@@ -103,6 +107,7 @@ extension EmbeddedEndpoint: Authorizing {
 }
 
 extension Node {
+    /// The user with this name, and the vhosts in which that user has a permission; nil if there is no such user.
     fileprivate func account(of name: String) -> Account? {
         guard let user = user(named: name) else { return nil }
         // An administrator sees every vhost anyway.

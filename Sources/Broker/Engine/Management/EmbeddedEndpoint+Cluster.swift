@@ -13,15 +13,14 @@ extension EmbeddedEndpoint {
         let allMembers = cluster.members
         let askedMembers = allMembers.filter { evenStarting ? $0.isReachable : $0.knowsObjects }
         // If the endpoint's own node cannot answer, say so; the other nodes' answers would hide it.
-        if let ownMember = allMembers.first(where: { $0.name == address }),
-            !askedMembers.contains(where: { $0.name == address })
-        {
+        let asksOwnNode = askedMembers.contains { $0.name == address }
+        if !asksOwnNode, let ownMember = allMembers.first(where: { $0.name == address }) {
             throw ownMember.isReachable ? startingError : stoppedError
         }
         let answers = await Self.askInParallel(askedMembers, work)
-        guard answers.isEmpty else { return answers }
-        throw cluster.members.contains(where: \.isReachable)
-            ? startingError : .unreachable(address, reason: "no node runs")
+        if !answers.isEmpty { return answers }
+        let isAnyNodeRunning = cluster.members.contains(where: \.isReachable)
+        throw isAnyNodeRunning ? startingError : .unreachable(address, reason: "no node runs")
     }
 
     /// The answers of the members, in the members' order. A member that does not answer is left out.
@@ -30,25 +29,26 @@ extension EmbeddedEndpoint {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> [Value] {
         await withTaskGroup(of: (Int, Value?).self) { group in
-            for (place, member) in askedMembers.enumerated() {
-                group.addTask { (place, await member.loop.ask(work)) }
+            for (index, member) in askedMembers.enumerated() {
+                group.addTask { (index, await member.loop.ask(work)) }
             }
             var answers = [Value?](repeating: nil, count: askedMembers.count)
-            for await (place, answer) in group { answers[place] = answer }
+            for await (index, answer) in group { answers[index] = answer }
             return answers.compactMap { $0 }
         }
     }
 
-    /// Asks all nodes about objects. `known` is the answer that decides which objects exist. It comes from the
-    /// endpoint's own node, or else from the node with the newest metadata, because a node in a minority may have
-    /// missed changes.
+    /// Asks all nodes a question whose answer depends on which vhosts, exchanges or queues exist.
+    /// - Returns: `all` has every answer, and `nodes` has the names of the nodes that gave them. `authoritative` is the
+    ///   answer that decides which objects exist. It comes from the endpoint's own node, or else from the node with the
+    ///   newest metadata, because a node in a minority may have missed changes.
     func askAboutObjects<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
-    ) async throws(EndpointError) -> (known: Value, all: [Value], nodes: [String]) {
+    ) async throws(EndpointError) -> (authoritative: Value, all: [Value], nodes: [String]) {
         let answers: [(node: String, index: UInt64, value: Value)] = try await askAll { node, reply in
             let name = node.configuration.name
             let index = node.topology.index
-            work(node) { reply((name, index, $0)) }
+            work(node) { value in reply((node: name, index: index, value: value)) }
         }
         let ownAnswer = answers.first { $0.node == address }
         let newestAnswer = answers.max { $0.index < $1.index }
@@ -62,6 +62,7 @@ extension EmbeddedEndpoint {
     }
 
     /// The loop of a queue's home node or leader; nil without a cluster or a known leader.
+    /// - Throws: `notFound` if there is no such queue; `refused` if its node is down.
     func home(of queue: String, _ vhost: String) async throws(EndpointError) -> (any NodeLoop)? {
         guard cluster != nil else { return nil }
         let answer: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
@@ -71,10 +72,12 @@ extension EmbeddedEndpoint {
         }
         let resource = Self.title(queue: queue, vhost)
         guard let location = answer ?? nil else { throw .notFound(resource) }
-        // A node that is not a member of the queue does not know its leader.
-        let reportedLeader =
-            location.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
-        guard let name = location.name ?? reportedLeader else { return nil }
+        var homeName = location.name
+        if homeName == nil {
+            // This node does not know the quorum queue's leader, perhaps because it is not a member. Ask the members.
+            homeName = try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader
+        }
+        guard let name = homeName else { return nil }
         if let loop = reachableLoop(of: name) { return loop }
         if location.isQuorum { throw .refused(resource, reason: "its leader's node '\(name)' is down or inaccessible") }
         throw .refused(
@@ -84,7 +87,8 @@ extension EmbeddedEndpoint {
 
     // MARK: Lists
 
-    /// The description to return for a queue whose contents no reachable node knows.
+    /// The description to return for a queue whose contents the describing node does not know. Its state is "down" if
+    /// the queue's own node is not up, and is left out otherwise.
     static func placeholder(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
         var info = info
         info.state = isUp ? nil : "down"
@@ -103,7 +107,7 @@ extension EmbeddedEndpoint {
         return memberViews.max { $0.knowledge < $1.knowledge }?.info
     }
 
-    /// One queue as its home describes it.
+    /// Asks the node called `home` to describe a classic queue. If that node is down, returns `info` marked as down.
     func queue(
         _ info: QueueInfo, at home: String, in cluster: any ClusterAccess
     ) async throws(EndpointError) -> QueueInfo {
@@ -113,7 +117,7 @@ extension EmbeddedEndpoint {
 
     /// All nodes; a node that is down has only its name.
     func nodes(of cluster: any ClusterAccess) async throws(EndpointError) -> [NodeInfo] {
-        let answers: [(info: NodeInfo, hears: [String])] = try await askAll(evenStarting: true) { node, reply in
+        let answers: [(info: NodeInfo, peersUp: [String])] = try await askAll(evenStarting: true) { node, reply in
             reply((node.nodeInfo(), node.namesOfPeersUp))
         }
         let runningNames = answers.map(\.info.name)
@@ -124,7 +128,8 @@ extension EmbeddedEndpoint {
                 return info
             }
             var info = answer.info
-            info.partitions = runningNames.filter { $0 != member.name && !answer.hears.contains($0) }
+            // A node is partitioned from every other node that runs but exchanges no heartbeats with it.
+            info.partitions = runningNames.filter { $0 != member.name && !answer.peersUp.contains($0) }
             return info
         }
     }
@@ -146,6 +151,7 @@ extension EmbeddedEndpoint {
         return total
     }
 
+    /// Adds two counts that may be unknown. The result is nil only if both are nil.
     private static func sum(_ one: Int?, _ other: Int?) -> Int? {
         guard let one, let other else { return one ?? other }
         return one + other
@@ -192,6 +198,7 @@ extension Node {
     /// The names of the nodes with which this node exchanges heartbeats in both directions.
     fileprivate var namesOfPeersUp: [String] {
         guard let cluster else { return [] }
+        // Node numbers count from 1.
         return cluster.peersUp.map { cluster.configuration.names[Int($0) - 1] }
     }
 }

@@ -27,12 +27,11 @@ extension EmbeddedEndpoint {
                 arguments: exchange.arguments)
         }
         let bindings = try await allBindings(from: declared.exchanges)
-        definitions.bindings =
-            bindings.filter {
-                $0.destinationType == .exchange
-                    || !exclusiveQueues.contains(QueueID(vhost: $0.vhost, name: $0.destination))
-            }
-            .map { BrokerDefinitions.Binding($0, vhost: exportedVhost($0.vhost)) }
+        let exportedBindings = bindings.filter { binding in
+            if binding.destinationType == .exchange { return true }
+            return !exclusiveQueues.contains(QueueID(vhost: binding.vhost, name: binding.destination))
+        }
+        definitions.bindings = exportedBindings.map { BrokerDefinitions.Binding($0, vhost: exportedVhost($0.vhost)) }
         return definitions
     }
 
@@ -62,7 +61,7 @@ extension EmbeddedEndpoint {
             do throws(EndpointError) {
                 bindings += try await self.bindings(.fromExchange(exchange.id))
             } catch .notFound {
-                // Deleted since it was listed.
+                // The exchange has been deleted since it was listed.
             }
         }
         return bindings

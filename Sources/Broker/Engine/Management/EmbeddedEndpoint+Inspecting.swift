@@ -6,11 +6,13 @@ extension EmbeddedEndpoint {
     /// One page of the exchanges, by vhost and name.
     /// - Throws: `unreachable` if the node has stopped.
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        let (baseList, lists, _) = try await askAboutObjects { node, reply in
-            reply(
-                node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }.flatMap { host in
-                    host.sortedExchanges.map { node.info(of: $0, in: host) }
-                })
+        let (baseList, lists, _) = try await askAboutObjects {
+            (node, reply: @escaping @Sendable ([ExchangeInfo]) -> Void) in
+            let visibleHosts = node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }
+            let infos: [ExchangeInfo] = visibleHosts.flatMap { host in
+                host.sortedExchanges.map { exchange in node.info(of: exchange, in: host) }
+            }
+            reply(infos)
         }
         return request.page(of: Self.combined(baseList, lists), name: \.name, vhost: \.vhost)
     }
@@ -31,7 +33,8 @@ extension EmbeddedEndpoint {
         return bindings
     }
 
-    /// Asks exchange by exchange, so that a long list does not block the node's loop.
+    /// All bindings of a vhost, or of all vhosts. This asks for one exchange at a time, so that a long list does not
+    /// block the node's loop.
     private func allBindings(_ vhost: String?) async throws(EndpointError) -> [BindingInfo] {
         var bindings: [BindingInfo] = []
         var request = ListRequest(vhost: vhost)
@@ -41,7 +44,7 @@ extension EmbeddedEndpoint {
                 do throws(EndpointError) {
                     bindings += try await self.bindings(.fromExchange(exchange.id))
                 } catch .notFound {
-                    // Deleted since it was listed.
+                    // The exchange has been deleted since it was listed.
                 }
             }
             guard page.page < page.pageCount else { return bindings }
@@ -94,24 +97,23 @@ extension EmbeddedEndpoint {
             node.visitQueues(
                 perSlice: Limits.listedPerSlice,
                 { queue in
-                    // The node that hosts a classic queue knows all its consumers. For a quorum queue, each node knows
-                    // only the consumers of its own clients.
-                    guard vhost == nil || queue.virtualHost.name.exact == vhost.exact,
-                        queue.relayed == nil
-                    else { return }
+                    guard vhost == nil || queue.virtualHost.name.exact == vhost.exact else { return }
+                    // Skip a classic queue of another node, because that node lists all its consumers. For a quorum
+                    // queue, each node lists the consumers of its own clients.
+                    guard queue.relayed == nil else { return }
                     infos += queue.subscribed.map(node.info(of:))
                 }, finished: { reply(infos) })
         }
         return lists.joined().filter { sees(clientsOf: $0.channelDetails?.user) }
     }
 
-    /// The vhosts, by name.
+    /// The vhosts that the user may see, sorted by name, with their message counts summed over all queues and nodes.
     /// - Throws: `unreachable` if the node has stopped.
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let (baseList, lists, _) = try await askAboutObjects { node, reply in
             var sums = NameTable<QueueSums>()
             node.visitQueues(
-                { sums[$0.virtualHost.name, default: QueueSums()].add($0) },
+                { queue in sums[queue.virtualHost.name, default: QueueSums()].add(queue) },
                 finished: {
                     reply(
                         node.topology.sortedVirtualHosts.map { host in
@@ -150,12 +152,14 @@ extension Node {
             return host.bindings(to: .exchange(id.name)).map { info(of: $0.binding, from: $0.source, in: host) }
         case .fromExchange(let id):
             guard let host = topology.virtualHosts[id.vhost], let exchange = host.exchanges[id.name] else { return nil }
+            // The default exchange stores no bindings. Every queue is implicitly bound to it by its name.
             if id.name.isEmpty {
                 return host.queuesByName.sortedNames.map {
                     BindingInfo(vhost: id.vhost, source: "", destination: $0, routingKey: $0)
                 }
             }
             return exchange.bindings.map { info(of: $0, from: exchange, in: host) }
+        // The endpoint collects these itself, one exchange at a time.
         case .all: return nil
         }
     }

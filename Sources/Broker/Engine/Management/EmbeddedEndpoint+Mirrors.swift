@@ -14,6 +14,7 @@ extension EmbeddedEndpoint: MirrorSynchronising {
         try await runOnLeader(of: queue, vhost) { $0.cancelSync() }
     }
 
+    /// Runs `work` on the node that leads a mirrored queue. Does nothing if the queue exists but is not mirrored.
     private func runOnLeader(
         of name: String, _ vhost: String, _ work: @escaping @Sendable (MirrorLeader) -> Void
     ) async throws(EndpointError) {

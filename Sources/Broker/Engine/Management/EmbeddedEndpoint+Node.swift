@@ -19,6 +19,7 @@ extension EmbeddedEndpoint: NodeInspecting {
     package func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures {
         var figures: NodeFigures = try await ask(evenStarting: true) { node, reply in
             var figures = NodeFigures(overview: node.overview(QueueSums()), node: node.nodeInfo())
+            // The overview was made without visiting the queues, so report their totals as unknown instead of 0.
             figures.overview.queueTotals = QueueTotals()
             figures.overview.objectTotals.queues = nil
             figures.overview.objectTotals.consumers = nil
@@ -47,6 +48,8 @@ extension EmbeddedEndpoint: NodeInspecting {
 }
 
 extension Node {
+    /// Adds a queue's metrics if this node hosts or leads the queue. Every member of a quorum queue also adds its Raft
+    /// status.
     fileprivate func add(_ queue: Queue, to figures: inout NodeFigures) {
         var row = NodeFigures.Queue(QueueID(vhost: queue.virtualHost.name, name: queue.name))
         switch queue.contents {

@@ -7,13 +7,13 @@ extension EmbeddedEndpoint {
     /// - Throws: If the page request is invalid; `unreachable` if the node has stopped.
     package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let allKeys = try await rows(
-            perSlice: Limits.countedPerSlice, of: { $0.topology.queues.slots },
+            perSlice: Limits.countedPerSlice, of: { node in node.topology.queues.slots },
             describe: { node, queue, upNodes in node.sortKey(of: queue, by: request.sort, up: upNodes) })
         let visibleKeys = allKeys.filter { sees(contentsOf: $0.value.id.vhost) }
         let page = try request.positions(among: visibleKeys.map(\.value))
-        let ids = page.items.map { visibleKeys[$0].id }
+        let pageIDs = page.items.map { position in visibleKeys[position].id }
         let pageRows = try await rows(
-            perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) },
+            perSlice: Limits.listedPerSlice, of: { node in pageIDs.lazy.map(node.queue(id:)) },
             describe: { node, queue, upNodes in
                 node.adaptedForList(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, upNodes)
             })
@@ -32,8 +32,13 @@ extension EmbeddedEndpoint {
         return try await queues(request).items
     }
 
-    /// Returns one row for each of `queues`. All nodes run `describe`, and the result from the node that knows most
-    /// about a queue is kept. `describe` gets the names of the nodes that are up.
+    /// Runs `describe` for some queues on all nodes. For each queue, keeps the result from the node that knows most
+    /// about it.
+    /// - Parameters:
+    ///   - perSlice: How many queues a node describes in one step.
+    ///   - up: The names of the nodes to treat as up; by default, all that have caught up.
+    ///   - queues: Selects the queues on a node. Nil elements are skipped.
+    ///   - describe: Makes the value of a queue's row. It also gets the names of the nodes that are up.
     private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
         describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
@@ -46,12 +51,15 @@ extension EmbeddedEndpoint {
             rows.reserveCapacity(queues.count)
             node.visit(
                 queues, perSlice: perSlice,
-                { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
+                { queue in
+                    let knowledge = node.knowledge(of: queue)
+                    rows.append(QueueRow(id: queue.id, knowledge: knowledge, value: describe(node, queue, up)))
+                },
                 finished: { reply(rows) })
         }
         let answeringNodes = up.filter(nodes.contains)
         guard answeringNodes == up else {
-            // A node has stopped meanwhile: its queues must be described as down.
+            // A node has stopped meanwhile. Ask again, so that its queues are described as down.
             return try await rows(perSlice: perSlice, up: answeringNodes, of: queues, describe: describe)
         }
         return Self.bestInformedRows(for: baseRows, among: lists)
@@ -88,10 +96,12 @@ extension Node {
     /// several times as long to make; `SortKeyTests` checks that both ways agree.
     func sortKey(of queue: Queue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
         let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
+        // Only a classic queue's home node knows its figures.
         func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isLocal ? number : nil) }
         func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
             key(queue.samples.measured(0, counter).rate)
         }
+        // A case with `false` applies to classic queues only.
         switch (field, queue.settings.isQuorum) {
         case (nil, _): return QueueSortKey(id)
         case (.name, _): return QueueSortKey(id, text: id.name)

@@ -12,7 +12,8 @@ extension EmbeddedEndpoint: ReplicaInspecting {
             throw .refused(resource, reason: "it is not a quorum queue")
         }
         let answers: [ReplicaStatus?] = try await askAll { node, reply in
-            reply(.some(node.topology.virtualHosts[vhost]?.queuesByName[queue].flatMap(node.replicaStatus)))
+            let knownQueue = node.topology.virtualHosts[vhost]?.queuesByName[queue]
+            reply(.some(knownQueue.flatMap(node.replicaStatus)))
         }
         let statuses = answers.compactMap { $0 }
         let unreachableNodes = (info.members ?? []).filter { name in !statuses.contains { $0.node == name } }
@@ -53,8 +54,8 @@ extension EmbeddedEndpoint: ReplicaInspecting {
             reply((node.number, node.configuration.name, queues))
         }
         // A deposed leader may still report the queue as its own, so keep the report with the highest term.
-        let queues = Dictionary(grouping: reports.flatMap(\.queues), by: \.balance.id)
-            .compactMapValues { $0.max { $0.term < $1.term } }
+        let reportsByQueue = Dictionary(grouping: reports.flatMap(\.queues), by: \.balance.id)
+        let queues = reportsByQueue.compactMapValues { queueReports in queueReports.max { $0.term < $1.term } }
         let nodeNames = Dictionary(uniqueKeysWithValues: reports.map { ($0.number, $0.name) })
         var firstFailure: EndpointError?
         let balances = queues.values.map(\.balance).sorted { $0.id < $1.id }
@@ -72,15 +73,15 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// A quorum queue as its leader reports it.
     private typealias LedQueue = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
 
+    /// The quorum queues that a node leads, each with the members that are online.
     private static func queuesLed(by node: Node) -> [LedQueue] {
         let upNodes = [node.number] + node.replicas.upNodes
-        return node.quorum.sorted.compactMap { queue -> LedQueue? in
-            guard case .leader(let term) = node.knowledge(of: queue.queue) else { return nil }
-            let onlineMembers = node.quorumHolders(of: queue.queue).filter(upNodes.contains)
-            return (
-                QueueID(vhost: queue.queue.virtualHost.name, name: queue.queue.name),
-                LeaderBalance.Queue(id: queue.queue.id, leader: node.number, online: onlineMembers), term
-            )
+        return node.quorum.sorted.compactMap { quorumQueue -> LedQueue? in
+            let queue: Queue = quorumQueue.queue
+            guard case .leader(let term) = node.knowledge(of: queue) else { return nil }
+            let onlineMembers = node.quorumHolders(of: queue).filter(upNodes.contains)
+            let balance = LeaderBalance.Queue(id: queue.id, leader: node.number, online: onlineMembers)
+            return (id: QueueID(vhost: queue.virtualHost.name, name: queue.name), balance: balance, term: term)
         }
     }
 
@@ -116,7 +117,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
 }
 
 extension Node {
-    /// The number of a node by its name.
+    /// The number of the node with this name, counting from 1; nil if there is no such node.
     fileprivate func number(of name: String) -> UInt32? {
         guard let names = cluster?.configuration.names else { return name == configuration.name ? 1 : nil }
         return names.firstIndex(of: name).map { UInt32($0 + 1) }

@@ -13,6 +13,7 @@ extension EmbeddedEndpoint: Configuring {
         return copy.list(kinds, vhost: vhost, name: name).filter { setting in
             let id = setting.id
             guard let account, id.kind.isOfVhost else { return true }
+            // A user with the `monitoring` tag sees the limits of every vhost, but not its other settings.
             return id.kind == .vhostLimit ? account.sees(vhost: id.vhost) : account.sees(contentsOf: id.vhost)
         }
     }
@@ -28,7 +29,7 @@ extension EmbeddedEndpoint: Configuring {
     ///   stopped.
     package func set(_ settings: [Setting]) async throws(EndpointError) {
         let copy = try await settingsCopy()
-        for id in settings.map(\.id) where id.kind == .user { try Self.checkNotFixed(id, copy) }
+        for id in settings.map(\.id) where id.kind == .user { try Self.checkNotConfiguredUser(id, copy) }
         try await change(try Self.checked(settings, copy).map(TopologyChange.setSetting), about: "the settings")
     }
 
@@ -37,7 +38,8 @@ extension EmbeddedEndpoint: Configuring {
     /// - Throws: `refused` if a setting belongs to the configuration; `unreachable` if the node has stopped.
     package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
         let copy = try await settingsCopy()
-        for id in ids where id.kind == .user || id.kind == .permission { try Self.checkNotFixed(id, copy) }
+        for id in ids where id.kind == .user || id.kind == .permission { try Self.checkNotConfiguredUser(id, copy) }
+        // A setting whose names are too long to store cannot exist, so there is nothing to remove.
         try await change(ids.filter(\.isStorable).map(TopologyChange.clearSetting), about: "the settings")
     }
 
@@ -64,7 +66,8 @@ extension EmbeddedEndpoint: Configuring {
         }
     }
 
-    private static func checkNotFixed(_ id: Setting.ID, _ copy: SettingsCopy) throws(EndpointError) {
+    /// Throws if the setting is named after a user from the startup configuration.
+    private static func checkNotConfiguredUser(_ id: Setting.ID, _ copy: SettingsCopy) throws(EndpointError) {
         guard copy.users.user(named: id.name) != nil else { return }
         throw .refused(
             id.description, reason: "the broker was started with user '\(id.name)' (--user): change its options instead"

@@ -47,7 +47,10 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         let (baseOverview, parts, _) = try await askAboutObjects { node, reply in
             var totals = QueueSums()
             node.visitQueues(
-                { if account?.sees(vhost: $0.virtualHost.name) ?? true { totals.add($0) } },
+                { queue in
+                    let isVisible = account?.sees(vhost: queue.virtualHost.name) ?? true
+                    if isVisible { totals.add(queue) }
+                },
                 finished: { reply(node.overview(totals)) })
         }
         return limited(combined(baseOverview, parts))
@@ -98,6 +101,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         let definition = QueueDefinition(
             isDurable: settings.durable, isAutoDelete: settings.autoDelete,
             arguments: try FieldTable(settings.arguments, about: resource))
+        // If the caller names a node for the queue, the declaration is made on that node.
         let requestedLoop = settings.node.flatMap(reachableLoop)
         if let node = settings.node, node != address, requestedLoop == nil {
             throw .refused(resource, reason: "Node \(node) could not be contacted")
@@ -133,13 +137,16 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
 
     /// Asks the endpoint's own node, or `other` if it is given. A node that is still starting answers only with
     /// `evenStarting`, because until it has caught up it knows no objects, or only outdated ones.
+    ///
+    /// A reply of nil means that the node has stopped, and makes this throw. To answer with an optional value that is
+    /// nil, `work` must call `reply(.some(nil))`.
     func ask<Value: Sendable>(
         _ other: (any NodeLoop)? = nil, evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> Value {
         let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
             if !evenStarting, let member = node.cluster, !member.hasServed { return reply(.failure(startingError)) }
-            work(node) { reply($0.map(Result.success)) }
+            work(node) { value in reply(value.map(Result.success)) }
         }
         guard let answer else { throw stoppedError }
         return try answer.get()
@@ -148,12 +155,15 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     var stoppedError: EndpointError { .unreachable(address, reason: "the node has stopped") }
     var startingError: EndpointError { .unreachable(address, reason: "the node is starting, and waits for a majority") }
 
-    /// Carries out a request about `resource`; returns the number of removed messages after a purge or a deletion.
+    /// Checks the user's permissions, and then carries out a request on the endpoint's own node or on `other`. Returns
+    /// the number of removed messages after a purge or a deletion. `resource` names the affected object in errors.
     func carryOut(
         _ request: NodeRequest, in vhost: String, about resource: String, on other: (any NodeLoop)? = nil
     ) async throws(EndpointError) -> Int? {
         try await permit(request, in: vhost, about: resource)
-        return try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
+        return try await outcome(about: resource, on: other) { node, completed in
+            node.request(request, in: vhost, completed: completed)
+        }
     }
 
     /// Runs `work` on a node and waits for its answer. Returns the number of removed messages, if the answer has one.
@@ -165,9 +175,9 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         let outcome: Outcome = try await ask(other) { node, reply in
             work(node) { answer in
                 switch answer {
-                case .failed(let exception): reply(.failed(exception.code.rawValue, exception.text))
-                case .removed(let count): reply(.done(count))
-                default: reply(.done(nil))
+                case .failed(let exception): reply(.failed(replyCode: exception.code.rawValue, text: exception.text))
+                case .removed(let count): reply(.done(removedCount: count))
+                default: reply(.done(removedCount: nil))
                 }
             }
         }
@@ -178,15 +188,15 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
             // This is not a refusal, because the other nodes may have the change and commit it later.
             throw .server(status: 503, reason: "the node stopped or lost its majority before the change was confirmed")
         case .failed(let code, let text):
-            // A vhost that does not exist is "not allowed" in AMQP.
-            let isMissing = [ReplyCode.notFound, .notAllowed].contains { $0.rawValue == code }
+            // AMQP reports a vhost that does not exist as `NOT_ALLOWED`.
+            let isMissing = code == ReplyCode.notFound.rawValue || code == ReplyCode.notAllowed.rawValue
             throw isMissing ? .notFound(resource) : .refused(resource, reason: text)
         }
     }
 
     private enum Outcome: Sendable {
-        case done(Int?)
-        case failed(UInt16, String)
+        case done(removedCount: Int?)
+        case failed(replyCode: UInt16, text: String)
     }
 
     static func title(queue name: String, _ vhost: String) -> String { "queue '\(name)' in vhost '\(vhost)'" }

@@ -57,12 +57,15 @@ extension FieldValue {
         case .float(let value): return .number(ifFinite: Double(value))
         case .double(let value): return .number(ifFinite: value)
         case .timestamp(let seconds): return .integer(Int(clamping: seconds))
-        default: return integer.map { .integer(Int(clamping: $0)) } ?? .string(plainText)
+        default:
+            guard let integer else { return .string(plainText) }
+            return .integer(Int(clamping: integer))
         }
     }
 }
 
 extension JSONValue {
+    /// A JSON number, or a string for infinity and NaN, which JSON cannot express.
     fileprivate static func number(ifFinite value: Double) -> JSONValue {
         value.isFinite ? .number(value) : .string("\(value)")
     }

@@ -4,6 +4,7 @@ internal import WarrenManagementModel
 
 /// A message of the management API, encoded as a client would send it: names, content header, body.
 struct EncodedMessage: Sendable {
+    /// The exchange's name and the routing key, as two AMQP short strings.
     let key: [UInt8]
     let header: [UInt8]
     let body: [UInt8]
@@ -45,8 +46,10 @@ extension Node {
         }
         awaitConfirm(from: queues, outcome) { failure in
             guard let failure else { return completed(.success(!queues.isEmpty)) }
-            // A refusal by a local queue keeps RabbitMQ's exact message.
-            let suffix = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
+            // Warn that the publish may have partly succeeded. The exception is a refusal by a local queue, which keeps
+            // RabbitMQ's exact message.
+            let warnsOfOtherQueues = queues.count > 1 && outcome != .refused
+            let suffix = warnsOfOtherQueues ? "; other queues may have it" : ""
             let reason = failure.code == .notFound ? failure.text : failure.explanation
             completed(.failure(.refused(resource, reason: reason + suffix)))
         }
@@ -64,14 +67,17 @@ extension Node {
         if route.exchange.settings.isInternal {
             throw .refused(resource, reason: "it is internal: only exchanges publish to it")
         }
+        // The `Result` carries the typed error out of the closure.
         return try message.header.withUnsafeBytes { header in
             Result { () throws(EndpointError) in
-                try routeAndPublish(message, header: header, on: route, about: resource)
+                try assembleAndPublish(message, header: header, on: route, about: resource)
             }
         }.get()
     }
 
-    private func routeAndPublish(
+    /// Builds and publishes the message in the same way as a channel does from a client's frames. `header` points to
+    /// the bytes of `message.header`. Returns the message's queues and the outcome for the local ones.
+    private func assembleAndPublish(
         _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: CachedRoute, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         guard let scan = try? ContentHeaderScan(payload: header) else {

@@ -27,11 +27,12 @@ extension PolicyInfo {
         }
     }
 
+    /// The first error in the policy's settings; nil if they are valid.
     private var definitionProblem: String? {
         if definition.isEmpty { return "no policy provided" }
         let sortedSettings = definition.sorted { $0.key < $1.key }
         for (name, value) in sortedSettings {
-            guard let setting = PolicySetting.byName[name], !setting.takes(value) else { continue }
+            guard let setting = PolicySetting.byName[name], !setting.accepts(value) else { continue }
             return "\(value.erlangTerm) is not a valid \(setting.noun)"
         }
         if let problem = mirrorProblem { return problem }
@@ -43,10 +44,12 @@ extension PolicyInfo {
         return unknownSettingsProblem
     }
 
+    /// The error that lists all unknown settings, written as an Erlang list of pairs; nil if there are none.
     private var unknownSettingsProblem: String? {
         let sortedSettings = definition.sorted { $0.key < $1.key }
         let unknownSettings = sortedSettings.filter {
-            PolicySetting.byName[$0.key] == nil && !Self.mirroring.contains($0.key) && $0.key != "queue-master-locator"
+            PolicySetting.byName[$0.key] == nil && !Self.mirroringKeys.contains($0.key)
+                && $0.key != "queue-master-locator"
         }
         if !unknownSettings.isEmpty {
             let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
@@ -57,12 +60,12 @@ extension PolicyInfo {
 
     // MARK: Mirrored queues
 
-    private static let mirroring = [
+    private static let mirroringKeys = [
         "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size", "ha-promote-on-shutdown", "ha-promote-on-failure",
     ]
 
     private var mirrorProblem: String? {
-        guard Self.mirroring.contains(where: { definition[$0] != nil }) else { return nil }
+        guard Self.mirroringKeys.contains(where: { definition[$0] != nil }) else { return nil }
         guard let mode = definition["ha-mode"] else {
             return "ha-mode must be specified to specify ha-params, ha-sync-mode or ha-promote-on-shutdown"
         }
@@ -80,6 +83,7 @@ extension PolicyInfo {
         return nil
     }
 
+    /// The error for an unknown `ha-mode`, or for `ha-params` that do not suit the mode; nil if both are valid.
     private func modeProblem(_ mode: JSONValue) -> String? {
         let params = definition["ha-params"]
         let given = params?.erlangTerm ?? "none"
@@ -91,9 +95,10 @@ extension PolicyInfo {
         case "nodes":
             guard case .array(let nodes)? = params else { return "ha-mode=\"nodes\" takes a list, \(given) given" }
             if nodes.isEmpty { return "ha-mode=\"nodes\" list must be non-empty" }
-            let others = nodes.filter { $0.stringValue == nil }
-            if others.isEmpty { return nil }
-            return "ha-mode=\"nodes\" takes a list of strings, \(JSONValue.array(others).erlangTerm) was not a string"
+            let nonStrings = nodes.filter { $0.stringValue == nil }
+            if nonStrings.isEmpty { return nil }
+            let listText = JSONValue.array(nonStrings).erlangTerm
+            return "ha-mode=\"nodes\" takes a list of strings, \(listText) was not a string"
         default:
             return "\(mode.erlangTerm) is not a valid ha-mode value"
         }
@@ -104,7 +109,7 @@ extension PolicyInfo {
 private struct PolicySetting {
     /// What the value is, for error texts.
     let noun: String
-    let takes: @Sendable (JSONValue) -> Bool
+    let accepts: @Sendable (JSONValue) -> Bool
 
     static let byName: [String: PolicySetting] = [
         "alternate-exchange": text("alternate exchange name"),

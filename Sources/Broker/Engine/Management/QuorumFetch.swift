@@ -6,10 +6,12 @@ final class QuorumFetch {
     private let queue: QuorumQueue
     private let count: Int
     private let mode: AckMode
+    /// The most bytes of each body to return; nil for whole bodies.
     private let truncate: Int?
     private var messages: [FetchedMessage] = []
     private var fetchedBytes = 0
-    /// The pseudo-consumers that hold the messages until all have been read.
+    /// The ids of the temporary consumers that the queue creates, one for each get. Ending one requeues its message if
+    /// that is unsettled, so they are kept until all messages have been read.
     private var pseudoConsumers: [UInt64] = []
 
     init(_ queue: QuorumQueue, count: Int, mode: AckMode, truncate: Int?) {
@@ -19,7 +21,8 @@ final class QuorumFetch {
         self.truncate = truncate.map { max(0, $0) }
     }
 
-    /// Reads and settles the messages. `completed` is called with them on the loop.
+    /// Gets the next message, and calls itself again until it has enough or the queue is empty. `completed` is then
+    /// called with the messages on the loop.
     func begin(
         in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void
     ) {

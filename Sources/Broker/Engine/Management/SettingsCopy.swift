@@ -22,8 +22,8 @@ struct SettingsCopy: Sendable {
     func has(vhost: String) -> Bool { hosts[vhost] != nil }
     func has(user: String) -> Bool { global.has(.user, user) || users.user(named: user) != nil }
 
-    /// The effective settings. They include the configured users, and leave out the settings of users that have been
-    /// deleted.
+    /// The settings of the given kinds, optionally for one vhost or name only. They include the users from the startup
+    /// configuration, and leave out the settings of users that have been deleted.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
         var settings = kinds.filter { !$0.isOfVhost }.flatMap { brokerSettings($0, named: name) }
         let vhostNames = vhost.map { [$0] } ?? hosts.sortedNames
@@ -46,6 +46,7 @@ struct SettingsCopy: Sendable {
         table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
     }
 
+    /// The settings of a kind that belongs to no vhost. The users include those from the startup configuration.
     private func brokerSettings(_ kind: Setting.Kind, named name: String?) -> [Setting] {
         let stored = storedSettings(kind, named: name, in: global)
         guard kind == .user else { return stored }
@@ -55,6 +56,7 @@ struct SettingsCopy: Sendable {
         return (configuredUsers + storedUsers).sorted { $0.id.name < $1.id.name }
     }
 
+    /// One vhost's settings of a kind, including those that apply without being stored in its `table`.
     private func vhostSettings(_ kind: Setting.Kind, named name: String?, of vhost: String, in table: SettingTable)
         -> [Setting]
     {

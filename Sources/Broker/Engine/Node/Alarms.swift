@@ -49,7 +49,7 @@ struct Alarms {
     @inline(__always)
     mutating func noteWork() { quietChecks = 0 }
 
-    /// Begins the next window if a check is due; returns whether one was due.
+    /// Returns whether a memory check is due. If it is, this also starts the next `memoryWindow`.
     mutating func beginCheck(at now: Instant) -> Bool {
         guard now.milliseconds(since: lastCheck) >= Limits.memoryCheckMilliseconds else { return false }
         lastCheck = now
@@ -57,7 +57,8 @@ struct Alarms {
         return true
     }
 
-    /// Starts measuring the memory of all queues. An idle node skips this scan, because it visits every queue.
+    /// Starts measuring the memory of all queues. An idle node skips this scan, because it visits every queue. The scan
+    /// is never skipped while publishers are blocked or slowed down, because they may be waiting for a new measurement.
     mutating func beginScanUnlessIdle(_ queues: borrowing SlotList<Queue>) {
         let limitsPublishers = isRaised || !paused.isEmpty || publishAllowance != .max
         if quietChecks < Self.quietChecksUntilIdle || limitsPublishers { queueScan.begin(queues) }
@@ -66,6 +67,7 @@ struct Alarms {
     /// Measures the next batch of queues, and returns whether the scan has ended.
     mutating func continueScan(_ queues: borrowing SlotList<Queue>) -> Bool { queueScan.proceed(queues) }
 
+    /// Sets `otherMemory` from the last scan of the queues and the given bytes.
     mutating func measure(bytesOutsideQueues: Int) { otherMemory = queueScan.sums.residentBytes + bytesOutsideQueues }
 
     /// Sets `publishAllowance`. When memory is tight, each connection may fill only a small part of the remaining
@@ -81,6 +83,7 @@ struct Alarms {
         publishAllowance = isTight ? allowance : .max
     }
 
+    /// Counts a finished measurement towards `quietChecksUntilIdle`. `noteWork` resets the count.
     mutating func endMeasurement() { quietChecks += 1 }
 
     /// Raises the memory alarm above the limit, and clears it when usage has fallen well below the limit. Returns
@@ -96,7 +99,8 @@ struct Alarms {
         return isMemoryShort && !wasShort
     }
 
-    /// Raises the disk alarm if the node's share of the free bytes is less than the node needs.
+    /// Raises or clears the disk alarm. It is raised if this node's share of the free bytes is less than `needed`, and
+    /// never while the free space is unknown.
     mutating func update(diskFree: Int?, sharedBy nodes: Int, needed: Int) {
         self.diskFree = diskFree
         isDiskShort = if let diskFree { diskFree / nodes < needed } else { false }

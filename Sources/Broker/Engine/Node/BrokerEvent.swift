@@ -56,7 +56,7 @@ package enum BrokerEvent: Hashable, Sendable {
         case .channelClosed(let user, let address, let reason):
             "closed a channel of '\(user)' from \(address): \(reason)"
         case .accessChanged(let what, let isRemoved, let user):
-            "\(what) was \(isRemoved ? "removed" : "set")\(user.map { " by '\($0)'" } ?? "")"
+            "\(what) was \(isRemoved ? "removed" : "set")\(Self.attribution(to: user))"
         case .publishersBlocked(let reason?): "publishers are blocked: \(reason)"
         case .publishersBlocked(nil): "publishers go on"
         case .keepsDeadLetters(let name, let vhost):
@@ -69,6 +69,12 @@ package enum BrokerEvent: Hashable, Sendable {
         case .serves(let isServing):
             isServing ? "serves clients" : "serves nobody: it does not reach more than half of all nodes"
         }
+    }
+
+    /// The end of a log line that names the user who made a change; empty if this process made it.
+    private static func attribution(to user: String?) -> String {
+        guard let user else { return "" }
+        return " by '\(user)'"
     }
 }
 

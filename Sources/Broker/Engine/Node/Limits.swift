@@ -40,8 +40,8 @@ enum Limits {
     static let deliveriesPerTurn = 1024
     /// The most messages that all queues together deliver in one tick.
     static let deliveriesPerTick = 4096
-    /// The number of waiting tasks that entitles a tick to run one extra task. With 32 tasks waiting, a tick runs up to
-    /// three.
+    /// The length of the task list is divided by this number to get the extra tasks that a tick may run after its
+    /// first. With 32 tasks waiting, a tick runs up to three.
     static let waitingTasksPerExtraTask = 16
     /// The most queue entries that a long task releases, requeues or lists in one step.
     static let sliceEntries = 2048
@@ -57,9 +57,9 @@ enum Limits {
     static let blindCopyBytes = 32_768
     /// The memory limit is divided by this number to get the most memory that undelivered direct replies may use.
     static let repliesPart = 8
-    /// How many repeated `connection.close` frames from one client are still answered after the first.
+    /// The most `connection.close` frames that are answered if a client keeps sending them after its first.
     static let repeatedCloses = 4096
-    /// The longest pause before a quorum queue retries a dead letter that it has kept.
+    /// The longest pause before a quorum queue tries again to publish a dead letter that no target queue has accepted.
     static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters.
     static let deletionMilliseconds: UInt64 = 30_000
@@ -76,8 +76,8 @@ enum Limits {
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// During a disk alarm, the size of the needed messages is divided by this number to get the amount of obsolete
-    /// data that the journal may hold before it is compacted.
+    /// During a disk alarm, the journal is compacted sooner: when its obsolete data exceeds the size of the needed
+    /// messages divided by this number.
     static let shortDiskPart = 4
     /// The most records that compaction checks, and roughly the most bytes that it writes, in one step.
     static let rewrittenPerSlice = 512
@@ -99,7 +99,7 @@ enum Limits {
     /// The most bytes, and the most messages, at the head of each queue that eviction leaves in memory.
     static let keptWarmBytes = 1_048_576
     static let keptWarm = 1024
-    /// The most queues that may share a transient message if it is to be written to disk to free memory.
+    /// A transient message is written to disk to free memory only if it is in at most this many queues.
     static let spilledCopies: UInt32 = 4
     /// The most messages that are evicted from memory in one tick, and the most queues that are visited to find them.
     static let evictedPerTick = 1024
@@ -126,9 +126,9 @@ enum Limits {
     static let changesPerSlice = 32
     /// The most queues whose counters are read in one step of a long task.
     static let countedPerSlice = 256
-    /// The budget of pattern-matching steps for one turn of applying policies to queues, and the fixed cost that each
-    /// queue takes from that budget in addition to its matching.
+    /// The most pattern-matching steps that applying policies to queues may take at a time.
     static let policyStepsPerSlice = 65_536
+    /// What each queue costs of `policyStepsPerSlice` in addition to its pattern matching.
     static let policyStepsPerQueue = 64
     /// The most pattern-matching steps that all policies of a vhost together may spend on one queue or exchange name.
     /// This is twice the limit for a single pattern.
@@ -162,19 +162,20 @@ enum Limits {
     static let snapshotGain = 4
     /// The delay before unconfirmed commands for a quorum queue are sent again.
     static let quorumRetryMilliseconds: UInt64 = 300
-    /// The number of sent bytes that add one millisecond to `quorumRetryMilliseconds`. Large commands take longer to
-    /// reach the disks of a majority.
+    /// The size of the sent commands is divided by this number to get the milliseconds that are added to
+    /// `quorumRetryMilliseconds`, because large commands take longer to reach the disks of a majority.
     static let quorumRetryBytes = 16_384
-    /// The retry delay while no leader is known.
+    /// The delay before commands for a quorum queue are sent again while its leader is not known.
     static let quorumLeaderlessMilliseconds: UInt64 = 20
     /// The most bytes of deliveries that a leader sends to another node in one batch. A single delivery may be larger.
     static let quorumDeliveredBytes = 4_194_304
     /// When the unconfirmed commands for one quorum queue exceed this size, the node stops reading from that queue's
     /// publishers.
     static let quorumQueueBacklogBytes = 16_777_216
-    /// The reduced limit per queue, which replaces `quorumQueueBacklogBytes` while more than `quorumBacklogBytes` wait
-    /// for all quorum queues together. It is not 0, so that stuck queues do not stop publishers to the others.
+    /// The reduced limit per queue, which replaces `quorumQueueBacklogBytes` while `quorumBacklogBytes` is exceeded. It
+    /// is not 0, so that stuck queues do not stop publishers to the others.
     static let quorumQueueShareBytes = 1_048_576
+    /// The size of the unconfirmed commands for all quorum queues together above which `quorumQueueShareBytes` applies.
     static let quorumBacklogBytes = 134_217_728
     /// The most deliveries, and the most bytes, that may wait for room in the connection of one quorum queue consumer.
     /// Further messages stay in the queue.

@@ -28,11 +28,13 @@ extension Node {
         for completed in controlAnswers.removeAll() { completed(.failed(.brokerStops)) }
     }
 
+    /// Passes an answer to the callback that was registered for the request with this number.
     func answerControl(_ number: UInt64, _ answer: NodeAnswer) {
         if let completed = controlAnswers.remove(number) { return completed(answer) }
         // Nobody waits for this answer any more, because the caller has received an error. Requeue the message if the
         // answer carries one.
         guard case .got(let entry, let queue) = answer else { return }
+        // In a quorum queue, a temporary consumer holds the message of a get.
         queue.quorum?.end(entry.subscription)
         queue.putBack(entry)
     }
@@ -54,7 +56,10 @@ extension Node {
         finished: @escaping () -> Void
     ) {
         visitInSlices(
-            queues, perSlice: perSlice, { if let queue = $0, !queue.isDeleted { visit(queue) } }, finished: finished)
+            queues, perSlice: perSlice,
+            { slot in
+                if let queue = slot, !queue.isDeleted { visit(queue) }
+            }, finished: finished)
     }
 
     /// Visits the clients' connections, some in each tick, then calls `finished`.
@@ -88,8 +93,9 @@ extension Node {
                     if let channel = node.channel(reference),
                         let stoppedAtTag = channel.unacked.update(
                             after: lastVisitedTag, limit: node.sliceLimit(Limits.unackedPerSlice),
-                            { change(node, $0.entry, $1, reference, $0.tag) })
+                            { delivery, queue in change(node, delivery.entry, queue, reference, delivery.tag) })
                     {
+                        // The channel has more deliveries than one step may visit. Continue with it in the next step.
                         lastVisitedTag = stoppedAtTag
                         return false
                     }
@@ -101,6 +107,7 @@ extension Node {
         wakeUnlessTicking()
     }
 
+    /// Schedules a task that visits `perSlice` elements in each step, and calls `finished` after the last one.
     private func visitInSlices<Element>(
         _ elements: some Collection<Element>, perSlice: Int = Limits.listedPerSlice,
         _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
@@ -126,6 +133,7 @@ struct ControlAnswers {
 
     func isAwaited(_ number: UInt64) -> Bool { callbacks[number] != nil }
 
+    /// Registers a callback, and returns the number of its request.
     mutating func add(_ completed: @escaping Callback) -> UInt64 {
         lastNumber += 1
         callbacks[lastNumber] = completed

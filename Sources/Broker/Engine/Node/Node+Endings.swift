@@ -2,6 +2,10 @@
 extension Node {
     /// Requeues the unacknowledged deliveries of a channel that has ended. The first batch is requeued at once, unless
     /// this tick has already requeued a full batch. The rest follows in later ticks.
+    /// - Parameters:
+    ///   - unacked: The channel's deliveries. It is left empty.
+    ///   - consumers: The consumers to keep alive meanwhile, because the deliveries do not retain them.
+    ///   - exceptPending: Whether to skip the deliveries that a running commit is settling.
     func requeue(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
         var deliveries = Unacked()
@@ -13,7 +17,8 @@ extension Node {
         if !isDone { scheduleTask(.giveBack(returning)) }
     }
 
-    /// Cancels consumers at once and removes them from their queues: the first batch now, the others in later ticks.
+    /// Marks all the consumers as cancelled at once, and then removes them from their queues: the first batch now, the
+    /// others in later ticks. A reply queue, or an auto-delete queue that loses its last consumer, is deleted.
     func cancel(_ consumers: [Consumer]) {
         // Store each queue with its consumer, because a consumer does not retain its queue.
         // order-free: `consumers` is an array.

@@ -7,13 +7,16 @@ extension Node {
     /// connections, journal records that wait for the disk.
     var memoryInUse: Int { store.memory.occupiedBytes + alarms.otherMemory + store.journal.pendingBytes }
 
+    /// Called when a connection stops reading from a publisher. Schedules a memory check, which may resume it.
     func noteReadingPaused(_ connection: Connection) {
         alarms.pause(connection)
         watchMemory()
     }
 
+    /// Called in every tick. Starts or continues the periodic measurement of memory and disk space, and then raises or
+    /// clears the alarms. Publishers resume when the last alarm clears.
     func checkMemory() {
-        let wasShort = alarms.isRaised
+        let wasRaised = alarms.isRaised
         if alarms.beginCheck(at: now) {
             checkDisk()
             alarms.beginScanUnlessIdle(topology.queues)
@@ -21,10 +24,11 @@ extension Node {
         if alarms.queueScan.isRunning, alarms.continueScan(topology.queues) {
             finishMemoryScan()
         }
-        let didRaiseAlarm = alarms.update(memoryInUse: memoryInUse)
-        if didRaiseAlarm { quorum.memoryIsShort() }
-        if wasShort, !alarms.isRaised { resumeReading() }
-        if wasShort != alarms.isRaised {
+        let didRaiseMemoryAlarm = alarms.update(memoryInUse: memoryInUse)
+        // Quorum queues can free the memory of their logs by writing snapshots.
+        if didRaiseMemoryAlarm { quorum.memoryIsShort() }
+        if wasRaised, !alarms.isRaised { resumeReading() }
+        if wasRaised != alarms.isRaised {
             report(.publishersBlocked(reason: alarms.isRaised ? alarms.shortageReason : nil))
         }
     }
@@ -32,9 +36,11 @@ extension Node {
     /// Measures the memory once all queues have been scanned, and frees memory or slows down publishers as needed.
     private func finishMemoryScan() {
         measureMemory()
+        // Each of the next three steps first checks whether it is needed.
         closeConnectionHoldingMostMemory()
         freeMemoryOfPausedRelays()
         store.defragmentation.beginIfWorthIt()
+        // Publishers get a new allowance, so those that had used up the last one may continue.
         alarms.updatePublishAllowance(memoryInUse: memoryInUse)
         if !alarms.isRaised { resumeReading() }
         store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
@@ -119,6 +125,7 @@ extension Node {
         for relay in unfinishedRelays { relay.resumePublishing() }
     }
 
+    /// Resumes all paused connections. Each is resumed only once, although it may be in the list several times.
     func resumeReading() {
         guard !alarms.paused.isEmpty else { return }
         let pausedConnections = alarms.removePaused { _ in true }

@@ -24,7 +24,9 @@ extension Node {
     /// Requests that wait to be carried out; for tests.
     var requestCount: Int { work.requestCount }
 
+    /// Queues a request for `carryOutRequests`. The answer goes to `origin`.
     func submit(_ request: NodeRequest, from origin: Origin, in host: VirtualHost) {
+        // A relayed declaration has already been counted by the node of its client.
         if case .declareQueue = request, !isRelayed(origin) { statistics.queueDeclared() }
         submit(PendingRequest(request: request, origin: origin, virtualHost: host))
     }
@@ -38,13 +40,16 @@ extension Node {
     /// until the journal's record of this start is on disk, because nothing may be delivered before that.
     var takesRequests: Bool { isServing && store.isStartDurable }
 
+    /// Carries out the waiting requests in order, as many as one tick allows.
     func carryOutRequests() {
         guard takesRequests else { return }
         applyProposals()
+        // The number of messages that queues may deliver or drop in this tick to be up to date for a request.
         var budget = sliceLimit(Limits.sliceEntries)
         for _ in 0..<sliceLimit(Limits.requestsPerTick) {
             guard budget > 0, let pending = work.nextRequest() else { return }
             let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
+            // A queue that cannot catch up now postpones the request, and submits it again later.
             if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
             carryOutAndAnswer(pending)
             // Apply this request's changes now, because the next request may depend on them, even on another channel.
@@ -52,6 +57,8 @@ extension Node {
         }
     }
 
+    /// Carries out a request, and answers it unless the answer will come later. An answer about the topology first
+    /// waits until the changes that it relies on are durable.
     private func carryOutAndAnswer(_ pending: PendingRequest) {
         do throws(ProtocolException) {
             if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
@@ -74,7 +81,8 @@ extension Node {
         work.add(Proposal(change: change, origin: .control(expectAnswer(completed))))
     }
 
-    /// Queues a topology change; the request is answered when the change has been applied.
+    /// Queues a topology change. Always returns nil, which means "no answer yet" to the callers, because the request is
+    /// answered when the change has been applied.
     private func propose(_ change: TopologyChange, from origin: Origin) -> NodeAnswer? {
         work.add(Proposal(change: change, origin: origin))
         return nil
@@ -99,6 +107,7 @@ extension Node {
         // A failed change had no effect, so it is not journaled.
         let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
         if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
+        // The change may also have deleted auto-delete exchanges, by removing their last binding.
         let didJournalCascade = store.topology.journalDeletedExchanges()
         // After a bind, the channel may handle further binds while the answer waits for the disk.
         var bindingChannel: Channel?
@@ -127,6 +136,7 @@ extension Node {
         }
     }
 
+    /// Passes an answer at once to the channel or the management caller that made the request.
     func answer(_ origin: Origin, _ answer: NodeAnswer) {
         switch origin {
         case .channel(let reference):
@@ -146,7 +156,8 @@ extension Node {
         }
     }
 
-    /// Returns the answer, or nil if it will come later.
+    /// Carries out a request, proposes it as a topology change, or passes it to its queue. Returns the answer, or nil
+    /// if it will come later.
     private func carryOut(
         _ request: NodeRequest, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
@@ -165,6 +176,7 @@ extension Node {
             return try queue.carryOut(request, from: origin)
         case .purgeQueue(let name), .get(let name, _):
             return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
+        // This request only exists so that the queue catches up first, which `carryOutRequests` has done.
         case .cancel: return .done
         case .bind(let exchange, let binding):
             return try bind(exchange, binding, from: origin, in: host)
@@ -189,6 +201,7 @@ extension Node {
             queue.stored?.deadLettering.deletion = nil
             return .done
         }
+        // If the queue still has dead letters to publish, it postpones the request and submits it again later.
         if let classic = queue.classic, classic.mustWait(toCarryOut: request, from: origin) { return .done }
         if isOwnerless { return proposeDeletion(of: queue, from: origin) }
         proposeEnd(ofUnused: queue)
@@ -220,6 +233,8 @@ extension Node {
         return channel(reference)?.connection.isRelay ?? false
     }
 
+    /// Validates an `exchange.declare` and proposes it. A passive declaration only checks that the exchange exists.
+    /// Returns the answer, or nil if it will come later.
     private func declareExchange(
         _ name: String, _ type: String, _ flags: ExchangeFlags, passive: Bool, from origin: Origin,
         in host: VirtualHost
@@ -247,6 +262,7 @@ extension Node {
             from: origin)
     }
 
+    /// Checks that both ends of a binding exist and may be used, and proposes it. The answer comes later.
     private func bind(
         _ exchange: String, _ binding: Binding, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
@@ -259,14 +275,17 @@ extension Node {
         return propose(.bind(virtualHost: host.name, exchange: exchange, binding), from: origin)
     }
 
+    /// Handles a `queue.declare`. `name`, `settings` and `passive` are taken from `request`. Returns the answer, or nil
+    /// if it will come later.
     private func declareQueue(
         _ request: NodeRequest, _ name: String, _ settings: QueueDefinition, passive: Bool, from origin: Origin,
         in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
         if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
         let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
-        // Handle an existing queue that is not local. Redeclaring an exclusive queue is left to the metadata group
-        // instead, because its owner may have disconnected and this node may not have applied the deletion yet.
+        // An existing quorum queue, or a classic queue on another node, answers the declaration itself. Redeclaring an
+        // exclusive queue is left to the metadata group instead, because its owner may have disconnected and this node
+        // may not have applied the deletion yet.
         if let existingQueue = host.queuesByName[name], !existingQueue.isLocal,
             passive || existingQueue.settings.exclusiveOwner == nil
         {
@@ -306,6 +325,7 @@ extension Node {
         return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)
     }
 
+    /// Handles a `queue.delete`. Returns the answer, or nil if it will come later.
     private func deleteQueue(
         _ request: NodeRequest, _ name: String, ifUnused: Bool, ifEmpty: Bool, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
@@ -320,7 +340,7 @@ extension Node {
         return try queue.carryOut(request, from: origin)
     }
 
-    /// Deletes a queue, whatever is in it.
+    /// Proposes to delete a queue, even if it has messages or consumers. Returns nil, because the answer comes later.
     func proposeDeletion(of queue: Queue, from origin: Origin) -> NodeAnswer? {
         propose(.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id), from: origin)
     }
@@ -333,6 +353,7 @@ extension Node {
         work.add(Proposal(change: change, origin: .check, unused: queue.id))
     }
 
+    /// The error for a `basic.consume` that conflicts with exclusive consumption of the queue.
     func exclusiveUseError(_ queue: Queue) -> ProtocolException {
         ProtocolException(
             .accessRefused, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' in exclusive use")

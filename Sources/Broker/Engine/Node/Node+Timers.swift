@@ -26,10 +26,13 @@ extension Node {
             return
         }
         isWatchingDeliveryAcks = true
+        // Check twice per timeout, so that an overdue delivery is noticed reasonably soon.
         let interval = min(max(timeout / 2, 1), Limits.deliveryAckCheckMilliseconds)
         timers.insert(Timer(deadline: now.advanced(milliseconds: interval), target: .deliveryAcks))
     }
 
+    /// Called when the timer of `watchDeliveryAcks` fires. Closes the channels that have held a delivery for too long,
+    /// and sets the timer again.
     func checkDeliveryAcks() {
         isWatchingDeliveryAcks = false
         guard let timeout = configuration.deliveryAckTimeout else { return }
@@ -44,23 +47,29 @@ extension Node {
         timers.insert(Timer(deadline: deadline, target: .queueUse(queue.id)))
     }
 
+    /// Called when the timer of `watchUse` fires. Requests the deletion of the queue if it has been unused for longer
+    /// than its `expires` setting allows.
     func checkQueueExpiry(_ id: UInt64) {
         guard let queue = queue(id: id), let classic = queue.stored, classic.checkUnusedTimer() else { return }
         // Schedule another check in advance, in case the deletion fails.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
+        // A policy that has not been applied yet may change `expires`. In that case, leave the decision to the next
+        // check.
         guard areLimitsFinal else { return }
         submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
     }
 
+    /// Handles all timers that are due, and then drops obsolete ones if there are many.
     func fireTimers() {
         while let timer = timers.popDue(at: now) {
+            // The memory timer does not count as work, or the memory checks would keep the node from ever becoming
+            // idle.
             if timer.target != .memory { alarms.noteWork() }
             switch timer.target {
             case .connection(let id):
-                guard let connection = connections[id], connection.deadline == timer.deadline,
-                    let next = connection.checkTime()
-                else { continue }
-                watch(connection, until: next)
+                // Ignore a timer that another deadline has replaced.
+                guard let connection = connections[id], connection.deadline == timer.deadline else { continue }
+                if let nextCheck = connection.checkTime() { watch(connection, until: nextCheck) }
             case .queue(let id):
                 queue(id: id)?.stored?.expiryTimerFired()
             case .memory:

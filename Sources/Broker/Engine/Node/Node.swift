@@ -12,7 +12,7 @@ package final class Node {
     let configuration: NodeConfiguration
     /// The number of this start of the node: higher than at every earlier start.
     @exclusivity(unchecked) var incarnation: UInt64
-    /// The time of the tick or of the bytes being handled.
+    /// The current time, as the caller last passed it in with a tick or with received bytes.
     @exclusivity(unchecked) package internal(set) var now: Instant
     let startedAt: Instant
 
@@ -129,12 +129,14 @@ package final class Node {
         return used
     }
 
+    /// Forgets a connection whose transport has closed.
     func remove(_ connection: Connection) {
         connections[connection.id] = nil
         alarms.removePaused { $0 === connection }
     }
 
-    /// Closes the connection's relays and deletes its exclusive queues.
+    /// Called when a connection's channels have been closed. Stops counting the connection against the limits of its
+    /// user and vhost, closes its relays and deletes its exclusive queues.
     func connectionEnded(_ connection: Connection) {
         connection.recount(isOpen: false)
         for relay in connection.sortedRelays { relay.close() }
@@ -144,6 +146,7 @@ package final class Node {
         }
     }
 
+    /// Notes that the connection has something to send, so that it is flushed at the end of the tick.
     @inline(__always)
     func noteDirty(_ connection: Connection) {
         if work.add(dirty: connection) { alarms.noteWork() }
@@ -153,25 +156,29 @@ package final class Node {
 
     func queue(id: UInt64) -> Queue? { topology.queue(id: id) }
 
+    /// Puts a newly declared queue into service. `retire` is the opposite.
     func register(_ queue: Queue) {
         topology.add(queue)
         if countsChurn(of: queue) { statistics.queueCreated() }
         recorder?.declared(queue.id, vhost: queue.virtualHost.name, name: queue.name)
         if let quorum = queue.quorum { return add(quorum) }
         guard let classic = queue.classic else { return }
+        // Start the countdown for a queue that expires when it is unused.
         classic.watchUse()
         tieToOwnerIfExclusive(queue)
     }
 
     /// Makes sure that an exclusive queue on this node is deleted with the connection that owns it.
     private func tieToOwnerIfExclusive(_ queue: Queue) {
-        if let owner = queue.settings.exclusiveOwner, queue.settings.home == cluster?.home {
-            // The owner may have disconnected before the declaration was applied.
-            if connections[owner]?.isFinished ?? true {
-                submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost)
-            } else {
-                topology.addExclusive(queue, of: owner)
-            }
+        guard let owner = queue.settings.exclusiveOwner else { return }
+        // The owner's id is valid only on the node, and in the start of that node, where the queue was declared.
+        guard queue.settings.home == cluster?.home else { return }
+        // The owner may have disconnected before the declaration was applied.
+        let isOwnerGone = connections[owner]?.isFinished ?? true
+        if isOwnerGone {
+            submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost)
+        } else {
+            topology.addExclusive(queue, of: owner)
         }
     }
 
@@ -184,6 +191,8 @@ package final class Node {
         notifyConsumers(ofDeleted: queue)
         // Retry the postponed requests so that they fail, now that the queue no longer exists.
         queue.retryPostponed()
+        // End the queue's replication: its Raft group, the transactions that are on their way to it, and its mirrors.
+        // Each step does nothing if it does not apply to the queue.
         quorum.remove(queue.id)
         if let replica = replicas[QuorumMember.group(of: queue.id)] { replicas.remove(replica) }
         queue.quorum?.deleted()
@@ -192,6 +201,7 @@ package final class Node {
         return readyCount
     }
 
+    /// Gives the queue a turn to deliver messages, in this tick or the next.
     func schedule(_ queue: Queue) {
         work.schedule(queue)
         alarms.noteWork()
@@ -205,6 +215,7 @@ package final class Node {
         self.now = now
         isShuttingDown = true
         for connection in sortedConnections {
+            // Let the transport send `connection.close`, and then close without waiting for the client's answer.
             connection.fail(.brokerStops)
             connection.transport?.update(connection)
             connection.close()
@@ -216,6 +227,7 @@ package final class Node {
         finishEssentialTasks()
         // The clients' last acknowledgements may not have gone to their quorum queues yet.
         advanceGroups()
+        // Record how far each queue has delivered, so that the next start marks only those messages as redelivered.
         store.journalStop()
         // Hands the last records to the storage; if a batch is being written, they follow it.
         store.flush()
@@ -227,15 +239,22 @@ package final class Node {
     /// they only concern messages in memory.
     private func finishEssentialTasks() {
         while let task = work.nextTask() {
-            if case .control(let step) = task { while !step(self) {} }
-            if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
-            if case .giveBack(let deliveries) = task {
+            switch task {
+            case .control(let step):
+                while !step(self) {}
+            case .endTransaction(let end):
+                while !end.proceed(in: self) {}
+            case .giveBack(let deliveries):
+                // Continue only as far as the client had already acked or rejected the deliveries.
                 while deliveries.hasDecided, !deliveries.continueReturning(in: self) {}
+            case .release, .settle:
+                break
             }
         }
     }
 
-    /// Carries out what has been asked for since the last tick, within this tick's limits.
+    /// Carries out what has been asked for since the last tick, within this tick's limits. Returns whether another tick
+    /// is needed at once, and when the next timer is due.
     package func tick(now: Instant) -> TickOutcome {
         // A transport has called back during a tick. The next tick does the work.
         guard !isTicking else { return TickOutcome(hasMore: true, nextDeadline: nil) }
@@ -245,13 +264,16 @@ package final class Node {
         deadLetters.begin(messages: sliceLimit(Limits.deadLettersPerTick))
         fireTimers()
         checkMemory()
+        // First change the state: requests, committed transactions, Raft groups and long tasks.
         carryOutRequests()
         if rollForward.isDue { rollForward.proceed() }
         advanceGroups()
         carryOutTasks()
+        // Deliver before dropping or evicting, so that a message that a consumer can take now is not affected.
         deliverFromScheduledQueues()
         dropOverLength()
         let hasMoreToEvict = store.evictSome()
+        // Finally, hand this tick's output to the disk, the clients and the other nodes, in one batch each.
         store.flush()
         for connection in work.dequeueDirty() { flush(connection) }
         cluster?.sendRelayed()
@@ -277,6 +299,8 @@ package final class Node {
         if let cluster { cluster.advance() } else { replicas.advance(now: now.nanoseconds) }
     }
 
+    /// Gives each scheduled queue one turn to deliver, until the tick's budget of deliveries is used up. A queue that
+    /// is scheduled meanwhile has its turn in the next tick.
     private func deliverFromScheduledQueues() {
         var budget = sliceLimit(Limits.deliveriesPerTick)
         var turnsLeft = work.scheduled.count
@@ -299,6 +323,8 @@ package final class Node {
         work.endTurns(servedCount)
     }
 
+    /// Hands the connection's confirms and other output to its transport. If the outbound buffer then has room, this
+    /// resumes the consumers and the large bodies that waited for it.
     private func flush(_ connection: Connection) {
         connection.isDirty = false
         sendConfirms(of: connection)
@@ -306,6 +332,7 @@ package final class Node {
         guard connection.hasRoom else { return }
         connection.resumeStalled()
         continueBodies(of: connection)
+        // Whatever is in the buffer now is sent in the next tick.
         if connection.outbound.count > 0 { noteDirty(connection) }
     }
 
@@ -317,10 +344,12 @@ package final class Node {
         connection.confirming.removeAll(keepingCapacity: true)
     }
 
-    /// Sends more of the long bodies, and resumes each channel whose body is complete.
+    /// Writes more of the large message bodies that are sent in chunks, and resumes each channel whose body is
+    /// complete.
     private func continueBodies(of connection: Connection) {
         for channel in connection.sendingBodies where channel.continueBody() {
             connection.sendingBodies.removeAll { $0 === channel }
+            // Confirms had to wait, because no other frame of a channel may come between the frames of a body.
             if channel.confirms.hasUnsent { channel.noteConfirms() }
             channel.bodySent()
         }
@@ -337,8 +366,8 @@ package final class Node {
         alarms.noteWork()
     }
 
-    /// Runs one step of the next long task. While many tasks are waiting it also runs further short ones, because
-    /// clients may create hundreds of them in one tick.
+    /// Runs one step of the next long task. While many tasks are waiting it also runs further ones, within a budget of
+    /// queue entries, because clients may create hundreds of short tasks in one tick.
     private func carryOutTasks() {
         var budget = Limits.sliceEntries
         let extraTasks = work.taskCount / Limits.waitingTasksPerExtraTask
@@ -346,6 +375,7 @@ package final class Node {
             guard budget > 0, let task = work.nextTask() else { return }
             budget -= task.sliceSize
             let isFinished = carryOut(task)
+            // An unfinished task goes to the back of the list, and no further task runs in this tick.
             guard isFinished else { return work.add(task: task) }
         }
     }

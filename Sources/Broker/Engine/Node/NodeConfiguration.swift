@@ -30,15 +30,16 @@ package struct NodeConfiguration {
     package var connectionLimit: Int?
     /// Where the journal's bytes go.
     package var storage: any Storage
-    /// Nanoseconds from 1970 to the beginning of the node's clock, so that messages expire on time after a restart too.
+    /// The time at which the node's clock read zero, in nanoseconds since 1970. It converts expiry times to wall-clock
+    /// time, so that messages also expire on time after a restart.
     package var clockOffset: UInt64 = 0
     /// The size in bytes at which the journal starts a new segment.
     package var segmentBytes = Journal.segmentBytes
     /// A quorum queue writes a snapshot when its log exceeds both this many bytes and twice the size of the queue's
     /// contents.
     package var quorumLogBytes = 8 << 20
-    /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of
-    /// the memory limit. Packing visits every message, so a small value suits only a node with few of them.
+    /// How many bytes of memory may lie unused between messages before the node defragments it; nil for a sixteenth of
+    /// the memory limit. Defragmenting visits every message, so a small value suits only a node with few messages.
     package var maxIdleBytes: Int?
     /// Roughly how many bytes of a quorum queue's snapshot are written per tick. The queue applies no commands until
     /// the whole snapshot is written.
@@ -46,8 +47,8 @@ package struct NodeConfiguration {
     /// The maximum number of items that any long task handles in one step, at least 1. The simulators set it so low
     /// that even short tasks take several ticks.
     var maxSlice = Int.max
-    /// The number of this start of a single node; never 0. If the node's quorum queues have recorded a later start, the
-    /// node uses the number after that one instead.
+    /// For a node without a cluster, the number that distinguishes this start from earlier ones; never 0. If the node's
+    /// quorum queues have recorded a higher number, the node uses the next number above that instead.
     package var incarnation: UInt64 = 1
     /// The cluster that the node belongs to; nil for a single node.
     package var cluster: ClusterConfiguration?

@@ -19,7 +19,7 @@ enum Origin: Hashable {
         return nil
     }
 
-    /// The number of the control plane's request.
+    /// The number of the control plane's request; nil for any other origin.
     var control: UInt64? { if case .control(let number) = self { number } else { nil } }
 }
 
@@ -27,6 +27,7 @@ enum Origin: Hashable {
 struct ChannelReference: Hashable {
     let connection: ConnectionID
     let number: UInt16
+    /// Distinguishes the channel from earlier channels of the connection that had the same number.
     let opening: UInt64
 }
 
@@ -54,7 +55,7 @@ enum NodeRequest {
         }
     }
 
-    /// The queue on whose messages the answer depends.
+    /// The name of the queue whose messages affect the answer; nil if the request names no such queue.
     var queueName: String? {
         switch self {
         case .declareQueue(let name, _, _), .deleteQueue(let name, _, _), .purgeQueue(let name),
@@ -82,7 +83,9 @@ enum NodeAnswer {
     case removed(messages: Int)
     /// A consumer has been created. Its queue is included because a consumer does not retain its queue.
     case consuming(Consumer, Queue)
+    /// The message that a `basic.get` has taken, and its queue.
     case got(QueueEntry, Queue)
+    /// A `basic.get` found no message.
     case empty
     /// Another node now leads the queue, or the queue is about to be deleted. Only clients of other nodes get this
     /// answer, and their own node then retries.

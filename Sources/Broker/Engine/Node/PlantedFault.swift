@@ -7,8 +7,8 @@
         case confirmBeforeEnqueue
         /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
         case confirmInCommit
-        /// The topology is rewritten to the journal before its first change. It then has index 0, which the node cannot
-        /// read at startup.
+        /// The topology is rewritten to the journal before it has ever changed. That record then has index 0, which the
+        /// node cannot read at startup.
         case unreadableFirstIndex
         /// The leader of a quorum queue confirms commands that are only in its own log, before they are committed.
         case answerFromLog
@@ -27,7 +27,7 @@
         /// A classic queue omits the `redelivered` flag on messages that may have been delivered before a crash or by
         /// another leader.
         case forgetMarks
-        /// Queues expire and drop messages while they may still have an earlier policy.
+        /// Queues expire and drop messages even while their limits may still come from an outdated policy.
         case actOnEarlierPolicies
         /// A quorum queue promises the same free space to every dead letter that is waiting for it.
         case promiseRoomTwice

@@ -19,7 +19,8 @@ struct QueueMemoryScan {
         if running == nil { running = (queues.slots.indices, Sums()) }
     }
 
-    /// Adds the next batch of queues to the sums. Returns true if that completes the scan.
+    /// Adds the next batch of queues to the scan in progress. Returns true if that completes the scan, whose result is
+    /// then in `sums`.
     mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
         guard var (unreadSlots, partialSums) = running else { return false }
         // Start over if the list has been compacted, because unread queues have then moved to the front.
@@ -33,8 +34,12 @@ struct QueueMemoryScan {
             partialSums.readyMessages += stored.readyCount
         }
         unreadSlots = unreadSlots.dropFirst(Limits.countedPerSlice)
-        running = unreadSlots.isEmpty ? nil : (unreadSlots, partialSums)
-        if unreadSlots.isEmpty { sums = partialSums }
-        return unreadSlots.isEmpty
+        guard unreadSlots.isEmpty else {
+            running = (unreadSlots, partialSums)
+            return false
+        }
+        running = nil
+        sums = partialSums
+        return true
     }
 }

@@ -55,7 +55,7 @@ final class PendingRelease {
 /// delivery, that decision is carried out instead.
 final class Returning {
     private var unacked: Unacked
-    /// Kept alive here, because the deliveries refer to them without a reference count.
+    /// The channel's consumers. They are kept alive here, because the deliveries refer to them without retaining them.
     private let consumers: [Consumer]
     /// Whether to skip deliveries of a transaction that is being committed.
     private let exceptPending: Bool
@@ -68,7 +68,8 @@ final class Returning {
 
     var count: Int { unacked.count }
 
-    /// Whether any of the remaining deliveries was already acked or rejected by the client.
+    /// Whether any of the remaining deliveries was already acked or rejected by the client. Such a decision covers all
+    /// delivery tags up to a limit, so it is enough to check the oldest delivery.
     var hasDecided: Bool {
         guard let decided = unacked.decided, let oldest = unacked.oldest else { return false }
         return oldest.tag <= decided.upTo
@@ -78,7 +79,9 @@ final class Returning {
     func continueReturning(in node: Node) -> Bool {
         for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
             guard let delivery = unacked.popFirst() else { return true }
+            // The transaction that is being committed settles its own deliveries.
             if exceptPending, delivery.state == .pending { continue }
+            // An ack or nack with `multiple` that the channel had not finished takes precedence over requeueing.
             var settlement = Settlement.requeue
             if let decided = unacked.decided, delivery.tag <= decided.upTo { settlement = decided.settlement }
             node.settle(delivery.entry, of: delivery.queue.takeUnretainedValue(), settlement)

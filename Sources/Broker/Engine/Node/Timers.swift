@@ -40,12 +40,13 @@ struct Timers {
         return heap.popMin()
     }
 
-    /// If there are many timers, drops those that would find nothing to do. A client may set timers for many years
-    /// ahead and then delete the messages and queues that they are for.
+    /// Removes the timers that are no longer needed, once there are more than `limit`. Timers are never cancelled, so
+    /// they would otherwise pile up when a client sets deadlines years ahead and then deletes the messages or queues.
     @inline(__always)
     mutating func dropIdle(keeping isNeeded: (Timer) -> Bool) {
         guard heap.count > limit else { return }
         heap.removeAll { !isNeeded($0) }
+        // Wait until the number of timers has doubled, so that many needed timers do not cause a scan in every tick.
         limit = max(Limits.maxTimers, 2 * heap.count)
     }
 }

@@ -4,6 +4,7 @@ internal import DequeModule
 struct WorkLists {
     /// Queues that may have something to deliver.
     private(set) var scheduled: [Queue] = []
+    /// Queues that exceed their length limit.
     private var overLength: [Queue] = []
     /// Connections with something to send.
     private var dirty: [Connection] = []
@@ -21,8 +22,8 @@ struct WorkLists {
 
     mutating func beginTick() { givenBack = 0 }
 
-    /// Returns whether deliveries may be requeued at once, and if so adds `count` to this tick's total. Returns false
-    /// if this tick has already requeued `slice` deliveries or more.
+    /// Returns whether the `count` deliveries of an ended channel may start to be requeued in this tick, and if so adds
+    /// them to the tick's total. They may not once that total has reached `slice`, the limit for one tick.
     mutating func mayGiveBack(_ count: Int, slice: Int) -> Bool {
         guard givenBack < slice else { return false }
         givenBack += count
@@ -34,7 +35,7 @@ struct WorkLists {
     @inline(__always)
     mutating func schedule(_ queue: Queue) { scheduled.append(queue) }
 
-    /// Removes the first scheduled queues, which have had their turn.
+    /// Removes the first `count` queues from `scheduled`, after they have had their turn to deliver.
     mutating func endTurns(_ count: Int) { scheduled.removeFirst(count) }
 
     /// Notes a queue over its length limit. Its oldest messages are dropped after this tick's deliveries.
@@ -51,6 +52,7 @@ struct WorkLists {
         return true
     }
 
+    /// Removes and returns the connections that have something to send.
     mutating func dequeueDirty() -> [Connection] { Self.dequeueAll(&dirty) }
 
     private static func dequeueAll<Element>(_ list: inout [Element]) -> [Element] {

@@ -11,7 +11,10 @@ struct Addressing {
     /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
     let header: [UInt8]
 
-    /// Reads a content header. `replyAddress` is nil if the publisher does not consume direct replies.
+    /// Extracts the `CC` and `BCC` keys from a content header, and rewrites the header for the queues.
+    ///
+    /// - Parameter replyAddress: The address that replaces the direct reply-to pseudo-queue in `reply_to`; nil if the
+    ///   publisher does not consume direct replies.
     /// - Throws: A `ProtocolException` if the header is malformed, if `CC` or `BCC` is invalid or too long, or if it
     ///   asks for direct replies without a consumer for them.
     init(_ payload: UnsafeRawBufferPointer, replyAddress: String?) throws(ProtocolException) {
@@ -25,6 +28,7 @@ struct Addressing {
             parts.replyTo = Array(replyAddress.utf8)
         }
         copies = try Self.copyKeys(in: headers)
+        // Consumers must not see `BCC`, so its keys are kept separately and the header is removed.
         if let blindHeader = headers[CopyHeader.blind.rawValue] {
             blindCopies = blindHeader.routingKeys.distinct
             headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
@@ -65,10 +69,14 @@ struct Addressing {
 }
 
 extension FieldValue {
-    /// The keys in the value of a `CopyHeader`: those of its strings that fit into a routing key.
+    /// The routing keys in the value of a `CC` or `BCC` header. Elements that are not strings, or are too long for a
+    /// routing key, are ignored.
     var routingKeys: [[UInt8]] {
         guard case .array(let values) = self else { return [] }
-        return values.compactMap { if case .bytes(let key) = $0, key.count <= UInt8.max { key } else { nil } }
+        return values.compactMap { value in
+            guard case .bytes(let key) = value, key.count <= UInt8.max else { return nil }
+            return key
+        }
     }
 }
 

@@ -3,13 +3,18 @@ internal import WarrenJournal
 
 /// Publisher confirms: what each one waits for, and sending them.
 extension Channel {
-    /// Assigns a sequence number to a publish and registers what its confirm must wait for: this node's disk, the
-    /// mirrors of the local queues, and `receivers` other nodes and quorum queues. Each of them calls `settleConfirms`
-    /// once. Returns the number, or nil if the channel is not in confirm mode.
+    /// Assigns a sequence number to a publish and registers the events that its confirm must wait for: the write to
+    /// this node's disk, the mirrors of each local queue, and the answer of each receiver. Each event calls
+    /// `settleConfirms` once.
+    ///
+    /// - Parameter outcome: What the queues on this node did with the message.
+    /// - Parameter receivers: The number of other nodes and quorum queues that the message is also sent to.
+    /// - Returns: The sequence number; nil if the channel is not in confirm mode.
     @inline(__always) @discardableResult
     func registerConfirm(of publish: Publish, _ outcome: PublishOutcome, receivers: Int = 0) -> UInt64? {
         guard isConfirming else { return nil }
-        let mirrorLeaders = publish.route.isMirrored && outcome != .refused ? node.mirrorsAwaited(publish.queues) : []
+        let mayWaitForMirrors = publish.route.isMirrored && outcome != .refused
+        let mirrorLeaders = mayWaitForMirrors ? node.mirrorsAwaited(publish.queues) : []
         if let recorder = node.recorder, recorder.isWatching {
             record(publish, outcome, except: mirrorLeaders, in: recorder)
         }
@@ -21,9 +26,9 @@ extension Channel {
         case .settled: if remoteEvents == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
-            // Allow an early confirm (once consumers have acked the message) only if the publish waits for nothing but
-            // the disk. The disk write still completes later, and would otherwise be mistaken for one of the other
-            // awaited events.
+            // A message that consumers have acked may be confirmed before it is on disk. Allow that only if the disk is
+            // the sole awaited event. Otherwise the early confirm and the later disk write would count as two events,
+            // and the confirm would not wait for a mirror or receiver.
             if remoteEvents == 0, let record = publish.message.record {
                 node.allowEarlyConfirm(number, of: self, record)
             }
@@ -51,6 +56,7 @@ extension Channel {
         noteConfirms()
     }
 
+    /// Makes the node call `sendConfirms` for this channel at the end of the tick.
     @inline(__always)
     func noteConfirms() {
         if !hasConfirmsToSend {
@@ -60,16 +66,19 @@ extension Channel {
         }
     }
 
-    /// Sends the confirms of this tick, unless this channel is in the middle of sending a large message body.
+    /// Sends the acks and nacks that are due. Does nothing if the channel is closing, or is in the middle of sending a
+    /// large message body, which no other frame of the channel may interrupt.
     func sendConfirms() {
         guard sending == nil, phase == .open, !isMuted else { return }
-        let count = confirms.flush(
-            ack: { connection.outbound.writeMethodFrame(BasicAck(deliveryTag: $0, multiple: $1), channel: number) },
-            nack: {
+        let ackedCount = confirms.flush(
+            ack: { tag, isMultiple in
+                connection.outbound.writeMethodFrame(BasicAck(deliveryTag: tag, multiple: isMultiple), channel: number)
+            },
+            nack: { tag in
                 connection.outbound.writeMethodFrame(
-                    BasicNack(deliveryTag: $0, multiple: false, requeue: false), channel: number)
+                    BasicNack(deliveryTag: tag, multiple: false, requeue: false), channel: number)
             })
-        node.statistics.messages.confirm &+= UInt64(count)
-        counters.confirm &+= UInt64(count)
+        node.statistics.messages.confirm &+= UInt64(ackedCount)
+        counters.confirm &+= UInt64(ackedCount)
     }
 }

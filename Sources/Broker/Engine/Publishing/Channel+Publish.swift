@@ -4,9 +4,12 @@ internal import WarrenJournal
 
 /// `basic.publish` (AMQP 0-9-1 §1.8.3.7): method, content header, body.
 extension Channel {
-    /// Handles a publish. Nearly always, its header and its whole body follow in `rest`, and the message is stored
-    /// straight from there. Otherwise it is assembled from the frames as they arrive. A message is always assembled if
-    /// it is traced, or uses `CC`, `BCC` or direct reply-to.
+    /// Handles a client's `basic.publish`, unless the client must wait: during a memory or disk alarm, after it has
+    /// used up its publishing allowance, or while the disk or a target queue is behind.
+    ///
+    /// - Parameter rest: The bytes received so far, starting with `frame`. They nearly always include the content.
+    /// - Returns: The number of bytes consumed from `rest`; nil if the client must wait. The frame is then handled
+    ///   again later.
     func receivePublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
@@ -30,20 +33,21 @@ extension Channel {
         return try receiveContent(publish.key, on: route, isMandatory: publish.isMandatory, frame, rest, in: node)
     }
 
-    /// Handles a publish that another node has routed and forwarded for its client.
+    /// Handles a publish that another node has routed and forwarded for its client. Returns the number of bytes
+    /// consumed from `rest`, which starts with `frame`; nil if this node has no room, so that the frame must wait.
     func receiveRelayPublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
         // A partly received transaction is read to its end even during a memory alarm, because only its commit frees
         // its memory.
         let hasPartialTransaction = transaction?.publishes.isEmpty == false
-        let isFull =
+        let isOutOfRoom =
             if hasPartialTransaction {
                 node.alarms.isDiskShort
             } else {
                 node.alarms.isRaised || connection.hasPublishedItsShare(in: node)
             }
-        if isFull || node.isDiskBehind {
+        if isOutOfRoom || node.isDiskBehind {
             connection.pauseReading()
             return nil
         }
@@ -53,7 +57,12 @@ extension Channel {
         return try receiveContent(key, on: route, isMandatory: false, frame, rest, in: node)
     }
 
-    /// Handles the content of a publish, immediately if all of it has arrived.
+    /// Publishes the message straight from `rest` if its header and body are already there. Otherwise starts an
+    /// `assembly`, which collects the following frames. A message is always assembled while tracing is on, or if it
+    /// uses `CC`, `BCC` or direct reply-to.
+    ///
+    /// - Parameter key: The encoded exchange name and routing key.
+    /// - Returns: The number of bytes consumed from `rest`, which starts with `frame`.
     @inline(__always)
     private func receiveContent(
         _ key: UnsafeRawBufferPointer, on route: CachedRoute, isMandatory: Bool, _ frame: ParsedFrame,
@@ -66,6 +75,7 @@ extension Channel {
             let lifetime = try Expiration.milliseconds(content.scan.expiration)
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
+            // Store the message only if it is needed: for a queue, for a `basic.return` or as a direct reply.
             if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
                 record = storeMessage(key: key, header: content.payload, body: body, in: node)
             }
@@ -101,6 +111,8 @@ extension Channel {
         return record
     }
 
+    /// Returns the route of a publish. Reuses the channel's previous route if the exchange, the routing key and the
+    /// topology are unchanged.
     @inline(__always)
     private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> CachedRoute {
         if let cachedRoute = lastRoute, cachedRoute.matches(publish.key, version: node.topology.version) {
@@ -109,6 +121,9 @@ extension Channel {
         return try newRoute(publish)
     }
 
+    /// Looks up the route of a publish, and caches it in `lastRoute`.
+    ///
+    /// - Throws: If the user lacks the permission to publish, or if the exchange is missing or internal.
     private func newRoute(_ publish: PublishMethod) throws(ProtocolException) -> CachedRoute {
         guard
             let route = node.router.route(
@@ -133,16 +148,21 @@ extension Channel {
     /// Whether the client must wait, because too much is on its way to one of the queues.
     private func isBackedUp(_ route: CachedRoute) -> Bool {
         guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
+        // A headers exchange chooses the queues only once the content header is known, so check all relays instead.
         // order-free: this only checks whether any element matches.
         return connection.relays.values.contains { $0.mustWait() }
     }
 
+    /// A content header: its bytes, and the properties that the broker reads from them.
     private struct Content {
         let payload: UnsafeRawBufferPointer
         let scan: ContentHeaderScan
     }
 
-    /// The content header and body that follow a publish, if both have arrived and the body is in one frame.
+    /// Returns the content header and the body that follow a publish, and the offset in `rest` at which they end.
+    /// Returns nil unless both have arrived, are well formed, and the body is in a single frame.
+    ///
+    /// - Parameter offset: The offset in `rest` at which the method frame ends.
     @inline(__always)
     private func wholeContent(
         in rest: UnsafeRawBufferPointer, after offset: Int
@@ -163,7 +183,7 @@ extension Channel {
         return (content, body.payload, offset + header.byteCount + body.byteCount)
     }
 
-    /// Checks the body size and the `user_id` of a content header.
+    /// Throws if the body is too large, or if `user_id` names another user and the publisher may not impersonate users.
     @inline(__always)
     private func check(_ content: Content) throws(ProtocolException) {
         let scan = content.scan
@@ -182,6 +202,10 @@ extension Channel {
 
     // MARK: Assembly
 
+    /// Adds a content header frame to the publish that is being assembled.
+    ///
+    /// - Throws: If no header is expected, if it is invalid, or if the user may not publish with its `CC` or `BCC`
+    ///   keys.
     func receiveHeader(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
         guard assembly != nil else {
             throw ProtocolException(.unexpectedFrame, "expected method frame, got non method frame instead")
@@ -216,6 +240,9 @@ extension Channel {
         }
     }
 
+    /// Adds a content body frame to the publish that is being assembled.
+    ///
+    /// - Throws: If no body is expected, or if the body is longer than its header announced.
     func receiveBody(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
         guard assembly != nil else {
             throw ProtocolException(.unexpectedFrame, "expected method frame, got non method frame instead")
@@ -232,6 +259,8 @@ extension Channel {
         completeIfWhole()
     }
 
+    /// Publishes the assembled message if its whole body has arrived. If its exchange has been deleted meanwhile, drops
+    /// the message and closes the channel.
     private func completeIfWhole() {
         guard let message = assembly, message.isWhole else { return }
         assembly = nil
@@ -257,6 +286,7 @@ extension Channel {
     private func refreshed(_ route: CachedRoute) -> CachedRoute? {
         guard route.version != node.topology.version else { return route }
         guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
+        // The key of a relayed route is the other node's publish frame, which lists the queues that it has chosen.
         return route.key.withUnsafeBytes { relayRoute($0)?.route }
     }
 
@@ -265,6 +295,7 @@ extension Channel {
     /// Publishes a complete message, or adds it to the open transaction.
     @inline(__always)
     private func accept(_ publish: Publish, in node: Node) {
+        // A message that another node has forwarded is not forwarded a second time if its queue has moved meanwhile.
         if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuseRelayed(publish) }
         connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
         guard transaction == nil else {
@@ -277,9 +308,11 @@ extension Channel {
         node.publish(publish, from: .client(self))
     }
 
-    /// Refuses a relayed message: its sender believes that this node leads the queue, but it does not.
+    /// Refuses a message that another node forwarded for a queue that this node does not lead. The publisher gets a
+    /// nack in confirm mode; otherwise the message counts as dropped.
     private func refuseRelayed(_ publish: Publish) {
         if let record = publish.message.record { node.store.release(record) }
-        if registerConfirm(of: publish, .refused) == nil { node.statistics.messages.dropUnroutable &+= 1 }
+        let isNacked = registerConfirm(of: publish, .refused) != nil
+        if !isNacked { node.statistics.messages.dropUnroutable &+= 1 }
     }
 }

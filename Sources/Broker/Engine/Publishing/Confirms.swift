@@ -23,27 +23,29 @@ struct Confirms {
     private var outstanding = OutstandingRing()
     /// The publishes settled in this tick that need a frame of their own, because they were refused or settled out of
     /// order.
-    private var settledBeyond: [UInt64] = []
+    private var settledIndividually: [UInt64] = []
 
     /// Publishes not yet confirmed to the client.
     var unconfirmed: Int { Int(lastPublished - confirmedUpTo) }
     /// Whether `flush` has something to send.
-    var hasUnsent: Bool { settledRun > 0 || !settledBeyond.isEmpty }
+    var hasUnsent: Bool { settledRun > 0 || !settledIndividually.isEmpty }
 
     /// Registers a publish that waits for `count` events, and returns its number.
     @inline(__always)
     mutating func publish(waitingFor count: UInt32) -> UInt64 {
         lastPublished &+= 1
+        // A publish that is settled at once can join the next `multiple` ack, unless an earlier one is outstanding.
         if count == 0, outstanding.isEmpty {
             settledRun &+= 1
         } else {
             outstanding.append(Outstanding(waitingFor: count))
-            if count == 0 { settledBeyond.append(lastPublished) }
+            if count == 0 { settledIndividually.append(lastPublished) }
         }
         return lastPublished
     }
 
-    /// Counts one awaited event, such as a disk write, for each publish in `first...last`.
+    /// Counts one awaited event, such as a disk write, for each publish in `first...last`. Publishes that are already
+    /// settled are skipped. With `refused`, the others will get a nack instead of an ack.
     mutating func settle(_ first: UInt64, through last: UInt64, refused: Bool = false) {
         guard first <= last else { return }
         for number in first...last {
@@ -54,10 +56,11 @@ struct Confirms {
             outstanding[index].waitingFor -= 1
             if refused { outstanding[index].isRefused = true }
             guard outstanding[index].waitingFor == 0 else { continue }
+            // Only the oldest outstanding publish can join the `multiple` ack, and only if it was not refused.
             if index == 0, !outstanding[0].isRefused {
                 extendSettledRun()
             } else {
-                settledBeyond.append(number)
+                settledIndividually.append(number)
             }
         }
     }
@@ -83,6 +86,7 @@ struct Confirms {
             settledRun = 0
         }
         ackedCount += confirmIndividually(ack: ack, nack: nack)
+        // Forget the individually confirmed publishes that no longer follow an unsettled one.
         while let first = outstanding.first, first.isSent {
             outstanding.removeFirst()
             confirmedUpTo += 1
@@ -92,13 +96,14 @@ struct Confirms {
         return ackedCount
     }
 
-    /// Sends one confirm for each publish in `settledBeyond`, and returns how many of them were acknowledged.
+    /// Sends one confirm for each publish in `settledIndividually`, and returns how many of them were acknowledged.
     @inline(__always)
     private mutating func confirmIndividually(
         ack: (_ number: UInt64, _ multiple: Bool) -> Void, nack: (_ number: UInt64) -> Void
     ) -> Int {
         var ackedCount = 0
-        for number in settledBeyond where number > confirmedUpTo {
+        // Skip the publishes that the `multiple` ack has covered after all.
+        for number in settledIndividually where number > confirmedUpTo {
             let index = Int(number - confirmedUpTo - 1)
             guard index < outstanding.count, !outstanding[index].isSent else { continue }
             outstanding[index].isSent = true
@@ -109,7 +114,7 @@ struct Confirms {
                 ackedCount += 1
             }
         }
-        settledBeyond.removeAll(keepingCapacity: true)
+        settledIndividually.removeAll(keepingCapacity: true)
         return ackedCount
     }
 
@@ -127,6 +132,7 @@ struct Confirms {
 
         mutating func append(_ entry: Outstanding) { entries.append(entry) }
 
+        /// Removes the oldest entry by advancing `head`. The array is compacted only once most of it is unused.
         mutating func removeFirst() {
             head += 1
             if head == entries.count {

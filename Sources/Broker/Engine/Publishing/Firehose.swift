@@ -41,9 +41,11 @@ final class Firehose {
         }
     }
 
+    /// Queues a trace copy of a message for `publishAll`, if the virtual host is tracing and something is bound to its
+    /// trace exchange. `addHeaders` adds the headers that are specific to a publish or a delivery.
     private func queueTraceEvent(
         _ record: RecordPosition, as routingKey: String, in host: VirtualHost, on channel: Channel?,
-        describe: (inout FieldTable) -> Void
+        addHeaders: (inout FieldTable) -> Void
     ) {
         guard host.isTracing else { return }
         // Skip relays, because the node that the client is connected to traces those messages.
@@ -55,8 +57,9 @@ final class Firehose {
             headers["channel"] = .int32(Int32(channel.number))
             headers["user"] = .string(channel.connection.user)
         }
-        describe(&headers)
+        addHeaders(&headers)
         node.store.memory.retain(record)
+        // One task publishes all pending events, so only the first event schedules it.
         if events.isEmpty { node.scheduleTask(.control { [self] _ in publishAll() }) }
         events.append(Event(record: record, host: host, routingKey: routingKey, headers: headers))
     }
@@ -64,6 +67,7 @@ final class Firehose {
     /// Publishes the copies for all pending events. Returns false if it must wait for a body to be read from disk.
     private func publishAll() -> Bool {
         while let event = events.first {
+            // During shutdown or after a disk failure, the events are dropped without being published.
             if !node.isShuttingDown, node.store.failure == nil {
                 guard node.store.bodies.hasChunks(of: event.record, ready: { _ in }) else { return false }
                 publish(event)
@@ -73,6 +77,7 @@ final class Firehose {
         return true
     }
 
+    /// Publishes the transient trace copy of one message to the trace exchange, unless no queue would receive it.
     private func publish(_ event: Event) {
         let routingKey = event.routingKey.utf8.prefix(Int(UInt8.max))
         // The exchange and the routing key as two short strings, each with its length byte.
@@ -87,7 +92,8 @@ final class Firehose {
         node.publish(Publish(message: message, route: route, queues: queues), from: .notice)
     }
 
-    /// The content header of the copy. Nil for a message that is a copy itself, and if the header exceeds a frame.
+    /// Builds the content header of a trace copy, whose headers describe the original message. Returns nil if the
+    /// original was itself published to the trace exchange, or if the header would be too large or too deeply nested.
     private func header(of event: Event) -> [UInt8]? {
         let shape = node.store.shape(of: event.record)
         let start = node.store.memory.bytes(of: event.record) + shape.keyOffset
@@ -95,10 +101,11 @@ final class Firehose {
             !key.exchange.elementsEqual(Self.exchange.utf8),
             let properties = (try? ContentHeader(decoding: node.store.header(of: event.record)))?.properties
         else { return nil }
-        let copies = (properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []) + key.blindCopies
+        let ccKeys = properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []
+        let routingKeys = [Array(key.routingKey)] + ccKeys + key.blindCopies
         var headers = event.headers
         headers["exchange_name"] = .bytes(Array(key.exchange))
-        headers["routing_keys"] = .array(([Array(key.routingKey)] + copies).map(FieldValue.bytes))
+        headers["routing_keys"] = .array(routingKeys.map(FieldValue.bytes))
         headers["properties"] = .table(properties.table)
         var writer = WireWriter()
         ContentHeader(bodySize: UInt64(shape.bodyBytes), properties: BasicProperties(headers: headers))

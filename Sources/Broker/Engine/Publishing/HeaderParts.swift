@@ -14,9 +14,9 @@ struct HeaderParts {
     private let flags: PropertyFlags
     /// The unchanged properties: those before `headers`, those between `headers` and `reply_to`, and those after
     /// `expiration`.
-    private let before: UnsafeRawBufferPointer
-    private let between: UnsafeRawBufferPointer
-    private let after: UnsafeRawBufferPointer
+    private let beforeHeaders: UnsafeRawBufferPointer
+    private let beforeReplyTo: UnsafeRawBufferPointer
+    private let afterExpiration: UnsafeRawBufferPointer
 
     /// Splits a content header. The result points into `payload`, and must not outlive it.
     init(_ payload: UnsafeRawBufferPointer) throws(WireError) {
@@ -30,18 +30,19 @@ struct HeaderParts {
         start = try reader.readBytes(Self.startBytes)
         flags = PropertyFlags(rawValue: try reader.readUInt16())
         var remaining = reader.remaining
+        // The properties come in a fixed order. Skip over those that never change, and keep only their byte ranges.
         if flags.contains(.contentType) { _ = try reader.readShortBytes() }
         if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
-        before = part(from: remaining, reader)
+        beforeHeaders = part(from: remaining, reader)
         pairs = flags.contains(.headers) ? Array(try reader.readLongBytes()) : nil
         remaining = reader.remaining
         if flags.contains(.deliveryMode) { _ = try reader.readUInt8() }
         if flags.contains(.priority) { _ = try reader.readUInt8() }
         if flags.contains(.correlationID) { _ = try reader.readShortBytes() }
-        between = part(from: remaining, reader)
+        beforeReplyTo = part(from: remaining, reader)
         replyTo = flags.contains(.replyTo) ? Array(try reader.readShortBytes()) : nil
         expiration = flags.contains(.expiration) ? Array(try reader.readShortBytes()) : nil
-        after = reader.readRest()
+        afterExpiration = reader.readRest()
     }
 
     /// The headers; empty if there are none.
@@ -61,7 +62,7 @@ struct HeaderParts {
         pairs = Array(writer.bytes.dropFirst(MemoryLayout<UInt32>.size))
     }
 
-    /// The payload with the changes.
+    /// The content header encoded again, with the current `pairs`, `replyTo` and `expiration`.
     var payload: [UInt8] {
         var flags = flags.subtracting([.headers, .replyTo, .expiration])
         if pairs != nil { flags.insert(.headers) }
@@ -70,12 +71,12 @@ struct HeaderParts {
         var writer = WireWriter(capacity: 512 + (pairs?.count ?? 0))
         writer.write(start)
         writer.write(flags.rawValue)
-        writer.write(before)
+        writer.write(beforeHeaders)
         pairs?.withUnsafeBytes { writer.writeLongBytes($0) }
-        writer.write(between)
+        writer.write(beforeReplyTo)
         replyTo?.withUnsafeBytes { writer.writeShortBytes($0) }
         expiration?.withUnsafeBytes { writer.writeShortBytes($0) }
-        writer.write(after)
+        writer.write(afterExpiration)
         return Array(writer.bytes)
     }
 }

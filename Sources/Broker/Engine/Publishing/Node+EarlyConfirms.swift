@@ -7,6 +7,7 @@ extension Node {
     @inline(__always)
     func allowEarlyConfirm(_ number: UInt64, of channel: Channel, _ record: RecordPosition) {
         guard store.journal.keepsBytes else { return }
+        // A channel gets its publisher number on first use; 0 means that it has none yet.
         if channel.publisher == 0 { channel.publisher = publishers.add(channel) }
         MessageRecord.setPublish(number, by: channel.publisher, of: store.memory.bytes(of: record))
     }
@@ -15,6 +16,7 @@ extension Node {
     @inline(__always)
     func confirmEarly(_ record: UnsafeRawPointer) {
         let (publisher, number) = MessageRecord.publish(of: record)
+        // Publisher 0 means that no early confirm is allowed. A record before `readable` has already been written.
         guard publisher != 0, MessageRecord.location(of: record) >= store.journal.readable else { return }
         publishers[publisher]?.settleConfirms(number, through: number)
     }
@@ -25,30 +27,34 @@ extension Node {
 struct Publishers {
     /// The registered channels. The low 32 bits of a number are its index in this array, and the high bits count how
     /// often that index has been used.
-    private var places: [(number: UInt64, channel: Channel?)] = []
-    private var freePlaces: [Int] = []
+    private var slots: [(number: UInt64, channel: Channel?)] = []
+    private var freeSlots: [Int] = []
 
+    /// Registers a channel, and returns its new number.
     mutating func add(_ channel: Channel) -> UInt64 {
-        let place = freePlaces.popLast() ?? places.count
-        if place == places.count { places.append((UInt64(place), nil)) }
-        // Increment the use count in the high 32 bits.
-        places[place] = (places[place].number + (1 << 32), channel)
-        return places[place].number
+        let slot = freeSlots.popLast() ?? slots.count
+        if slot == slots.count { slots.append((number: UInt64(slot), channel: nil)) }
+        // Increment the use count in the high 32 bits, so that the slot's earlier numbers no longer match.
+        slots[slot] = (number: slots[slot].number + (1 << 32), channel: channel)
+        return slots[slot].number
     }
 
     mutating func remove(_ number: UInt64) {
         guard self[number] != nil else { return }
-        places[Self.place(of: number)].channel = nil
-        // A place whose count would overflow is never reused.
-        if number >> 32 < UInt32.max { freePlaces.append(Self.place(of: number)) }
+        slots[Self.slot(of: number)].channel = nil
+        // A slot whose use count would overflow is never reused.
+        let useCount = number >> 32
+        if useCount < UInt32.max { freeSlots.append(Self.slot(of: number)) }
     }
 
-    /// Nil if the channel has been removed.
+    /// The channel with this number; nil if it has been removed.
     @inline(__always)
     subscript(number: UInt64) -> Channel? {
-        let place = Self.place(of: number)
-        return place < places.count && places[place].number == number ? places[place].channel : nil
+        let slot = Self.slot(of: number)
+        guard slot < slots.count, slots[slot].number == number else { return nil }
+        return slots[slot].channel
     }
 
-    private static func place(of number: UInt64) -> Int { Int(UInt32(truncatingIfNeeded: number)) }
+    /// The index in `slots` that a number refers to: its low 32 bits.
+    private static func slot(of number: UInt64) -> Int { Int(UInt32(truncatingIfNeeded: number)) }
 }

@@ -2,8 +2,11 @@ internal import WarrenJournal
 
 /// Confirms for messages that the node itself publishes.
 extension Node {
-    /// Must be called right after `publish`. Calls `completed` when a client would get its confirm for the same
-    /// message: with nil for `basic.ack`, else with the reason for `basic.nack`.
+    /// Waits for the confirm of a message that the node has just published to `queues`: for the disk, the mirrors,
+    /// other nodes and quorum queues. Must be called right after `publish`, with the `outcome` that it returned.
+    ///
+    /// - Parameter completed: Called when a client would get its confirm: with nil for an ack, or with the reason for a
+    ///   nack.
     func awaitConfirm(
         from queues: [Queue], _ outcome: PublishOutcome, completed: @escaping (ProtocolException?) -> Void
     ) {
@@ -15,12 +18,15 @@ extension Node {
             pendingAnswerCount -= 1
             if pendingAnswerCount == 0 { completed(failure) }
         }
+        /// Registers one more awaited answer, and returns the request number under which it will arrive.
         func newRequest() -> UInt64 {
             pendingAnswerCount += 1
             return awaitAnswer(answered)
         }
         if outcome == .mustBeDurable { store.whenDurable(.answer(.control(newRequest()), .done)) }
-        if outcome != .refused { for leader in mirrorsAwaited(queues) { leader.wait(.control(newRequest())) } }
+        if outcome != .refused {
+            for leader in mirrorsAwaited(queues) { leader.wait(.control(newRequest())) }
+        }
         // Wait for the receivers even after a refusal, because only the answer closes the channel that a relay has
         // opened for the message.
         for receiver in queues.receivers {

@@ -12,6 +12,7 @@ extension Node {
         return place(publish, from: publisher)
     }
 
+    /// Adds a publish to the statistics of the node and of its exchange.
     @inline(__always)
     func count(_ publish: Publish) {
         statistics.messages.publish &+= 1
@@ -19,12 +20,14 @@ extension Node {
         publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
     }
 
-    /// Does the same as `publish`, but does not update the statistics.
+    /// Takes a message to its queues, wherever they are, and registers what a client's confirm waits for. Unlike
+    /// `publish`, it leaves the publish counters unchanged. Returns the outcome for the queues on this node.
     @inline(__always)
     func place(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         if let record = publish.message.record, !isKnownLocal(publish.route) {
             deliverReplies(of: publish)
             if !isLocal(publish) {
+                // A commit's message or a dead letter must survive a crash of this node, so it goes through an outbox.
                 switch publisher {
                 case .client, .control, .notice: return sendToReceivers(record, of: publish, from: publisher)
                 case .commit, .deadLetter: return postToOutboxes(publish, from: publisher)
@@ -47,8 +50,9 @@ extension Node {
 
     // MARK: Other nodes and quorum queues
 
-    /// Sends a message straight to its receivers. If this node fails before the message arrives, the message is lost
-    /// and is never confirmed.
+    /// Enqueues a message in its local queues, and sends it straight to the other nodes and quorum queues. If this node
+    /// fails before the message arrives there, it is lost and never confirmed. Returns the outcome for the local
+    /// queues.
     private func sendToReceivers(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin)
         -> PublishOutcome
     {
@@ -57,6 +61,7 @@ extension Node {
         localPublish.queues.removeAll { !$0.isLocal }
         var outcome = PublishOutcome.settled
         if !localPublish.queues.isEmpty {
+            // `enqueue` takes over one reference, and the record is still needed below.
             store.memory.retain(record)
             outcome = enqueue(localPublish, from: publisher)
         }
@@ -65,6 +70,7 @@ extension Node {
         for receiver in receivers {
             switch receiver {
             case .home(let relayed, let queues):
+                // A firehose copy or a direct reply needs no confirm.
                 if case .notice = publisher {
                     relayed.notify(record, publish.message, to: queues)
                 } else {
@@ -80,13 +86,16 @@ extension Node {
         return outcome
     }
 
-    /// Puts a message into the outboxes of its receivers. It reaches them even if this node crashes; see `RollForward`.
+    /// Enqueues a message in its local queues, and in an outbox for each other node or quorum queue. It then reaches
+    /// them even if this node crashes; see `RollForward`.
     private func postToOutboxes(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         var localPublish = publish
         localPublish.queues.removeAll { !$0.isLocal }
         let targets = outboxTargets(of: publish)
+        // An outbox keeps its messages in an internal local queue, so one `enqueue` serves both kinds of target.
         localPublish.queues += targets.map { $0.outbox.messages.queue }
         let outcome = enqueue(localPublish, from: publisher)
+        // Tell each outbox where the message that it has just received must go.
         for (outbox, ids) in targets {
             let message = OutboxMessage(
                 sequence: outbox.messages.lastSequence, lifetime: publish.message.lifetime,
@@ -128,6 +137,9 @@ extension Node {
 
     // MARK: Local queues
 
+    /// Puts a message into its queues, which must all be local, and takes over the reference to its record. An
+    /// unroutable message is returned or dropped. If one queue refuses the message, the outcome is `refused`, although
+    /// the other queues may still take it.
     @inline(__always)
     private func enqueue(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let message = publish.message
@@ -137,6 +149,7 @@ extension Node {
         }
         if publish.route.mayRefuse, isRefused(publish, from: publisher) {
             if publish.route.kind == .keptDeadLetter {
+                // No queue takes it now, because its source queue will send it again.
                 store.release(record)
             } else {
                 enqueueWhereRoom(record, of: publish)
@@ -147,9 +160,12 @@ extension Node {
         return mustBeDurable ? .mustBeDurable : .settled
     }
 
+    /// Whether any of the queues refuses the message because it is full. For a client's publish, full queues first
+    /// deliver to their waiting consumers, which may make room.
     private func isRefused(_ publish: Publish, from publisher: PublishOrigin) -> Bool {
         guard !publisher.mustArrive(on: publish.route) else { return false }
         if publish.route.kind == .keptDeadLetter {
+            // Such a dead letter can wait in its source queue, so a full queue refuses it in every overflow mode.
             return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
         }
         // Only a client's publish may trigger deliveries to make room, because other publishes can happen while a queue
@@ -165,6 +181,7 @@ extension Node {
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
         let acceptingQueues = publish.queues.filter { !$0.refuses(publish.message) }
         let deadLetteringQueues = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
+        // `count` assumed that every queue would take the message.
         publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - acceptingQueues.count)
         // As in RabbitMQ, a queue counts the publishes that it refuses too.
         for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
@@ -185,6 +202,7 @@ extension Node {
         let size = UInt32(clamping: message.bodyBytes)
         let expiry = message.lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never
         if message.isPersistent, store.journal.keepsBytes { return putDurably(record, into: queues, size, expiry) }
+        // Nothing is journaled: the message is transient, or the node has no disk and only simulates the write.
         var mustBeDurable = false
         for queue in queues {
             queue.enqueue(
@@ -195,7 +213,8 @@ extension Node {
         return mustBeDurable
     }
 
-    /// Puts a persistent message into its queues, and journals it for those that are durable.
+    /// Puts a persistent message into its queues, and writes one journal record for all those that are durable. Returns
+    /// whether there were any, so that the confirm must wait for the disk.
     private func putDurably(_ record: RecordPosition, into queues: [Queue], _ bodyBytes: UInt32, _ expiry: UInt64)
         -> Bool
     {
@@ -206,6 +225,7 @@ extension Node {
         for queue in queues {
             let isDurable = queue.isDurable
             if isDurable { durableCount += 1 }
+            // With a message TTL, the expiry may differ from queue to queue, so the record must hold one for each.
             if queue.limits.messageTTL != nil { hasOwnExpiries = true }
             queue.enqueue(
                 record, bodyBytes: bodyBytes, flags: isDurable ? journaledFlags : QueueEntry.persistent, expiry: expiry)
@@ -215,10 +235,11 @@ extension Node {
         return true
     }
 
-    /// Handles an unroutable message: sends it back with `basic.return` if it is mandatory, and drops it otherwise. Its
-    /// confirm follows the return (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies
-    /// a message won't route to any queue"). A direct reply counts as unroutable too, as in RabbitMQ 3: it is
-    /// delivered, and returned if it is mandatory.
+    /// Handles a message that was routed to no queue: sends it back with `basic.return` if it is mandatory, and drops
+    /// it otherwise. The confirm follows the return (RabbitMQ, "Publisher Confirms").
+    ///
+    /// A direct reply gets here too, after it has been delivered. As in RabbitMQ 3, it is still returned if it is
+    /// mandatory, but it does not count as dropped.
     private func returnOrDrop(_ message: PublishedMessage, on route: CachedRoute, from channel: Channel?) {
         if message.isMandatory, let channel, let record = message.record {
             statistics.messages.returnUnroutable &+= 1

@@ -6,8 +6,9 @@ struct Publish {
     let route: CachedRoute
     var queues: [Queue]
 
-    /// Removes the queues that have been deleted since the publish was routed. A new queue with the same name replaces
-    /// a deleted one, as in RabbitMQ, unless another node has chosen the queues.
+    /// Removes the queues that have been deleted since the publish was routed. As in RabbitMQ, a new queue with the
+    /// same name takes the place of a deleted one. That does not apply to a relayed publish, whose queues another node
+    /// chose.
     mutating func replaceDeletedQueues() {
         queues = queues.compactMap { queue in
             guard queue.isDeleted else { return queue }
@@ -68,6 +69,7 @@ enum PublishOrigin {
     @inline(__always)
     func mustArrive(on route: CachedRoute) -> Bool {
         guard case .commit(let end, _) = self else { return false }
+        // A commit without a channel is the node's own, not a client's.
         return end.channel != nil && route.kind == .ordinary
     }
 }
@@ -90,9 +92,10 @@ enum Receiver {
 }
 
 extension [Queue] {
-    /// The receivers for the queues that are not local.
+    /// The destinations to send a message to for those of the queues that are not local: one for each quorum queue, and
+    /// one for each group of classic queues that share a home node.
     var receivers: [Receiver] {
-        var homes: [(first: RelayedQueue, queues: [Queue])] = []
+        var homeGroups: [(first: RelayedQueue, queues: [Queue])] = []
         var quorumQueues: [Receiver] = []
         for queue in self {
             switch queue.contents {
@@ -101,15 +104,15 @@ extension [Queue] {
             case .relayed(let relayed):
                 // Queues are grouped by home node, at most `Limits.relayQueues` per group. Only a node's last group can
                 // still have room.
-                if let place = homes.lastIndex(where: { $0.first.home == relayed.home }),
-                    homes[place].queues.count < Limits.relayQueues
+                if let groupIndex = homeGroups.lastIndex(where: { $0.first.home == relayed.home }),
+                    homeGroups[groupIndex].queues.count < Limits.relayQueues
                 {
-                    homes[place].queues.append(queue)
+                    homeGroups[groupIndex].queues.append(queue)
                 } else {
-                    homes.append((relayed, [queue]))
+                    homeGroups.append((relayed, [queue]))
                 }
             }
         }
-        return homes.map { .home($0.first, $0.queues) } + quorumQueues
+        return homeGroups.map { .home($0.first, $0.queues) } + quorumQueues
     }
 }

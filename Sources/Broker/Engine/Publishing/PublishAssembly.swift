@@ -35,7 +35,11 @@ struct PublishAssembly {
     /// Whether each chunk of the body is written to the journal as soon as it has arrived.
     var isWrittenAsItComes: Bool { bodyID != 0 }
 
-    /// Takes the content header of a publisher's message, and applies its `CC`, `BCC` and direct reply-to properties.
+    /// Stores the content header of a publisher's message and allocates the message's record. `CC`, `BCC` and direct
+    /// reply-to are resolved first; see `Addressing`.
+    ///
+    /// - Parameter replyAddress: The address for direct replies to the publisher; nil if it does not consume any.
+    /// - Throws: If the expiration or the addresses are invalid, or if the header does not fit into a frame.
     mutating func begin(
         published payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, replyAddress: String?, in node: Node,
         isTransactional: Bool = false
@@ -64,7 +68,8 @@ struct PublishAssembly {
             "invalid message: its properties have \(bytes) bytes; \(Limits.headerBytes) fit into a frame")
     }
 
-    /// Stores a content header unchanged, and allocates the message's record.
+    /// Stores a content header unchanged, and allocates the message's record. For a large body, the record gets an
+    /// empty table of chunks, which `append` fills. `lifetime` is the message's TTL in milliseconds.
     mutating func begin(
         header payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, lifetime: UInt64?, in node: Node,
         isTransactional: Bool = false
@@ -89,7 +94,7 @@ struct PublishAssembly {
         {
             bodyID = node.store.bodies.register(newRecord)
         }
-        // A body without an id gets one when it is journaled.
+        // If the id is still 0, the body gets one later, should it be journaled after all.
         MessageRecord.setBodyID(bodyID, of: bytes, shape)
         for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
     }
@@ -116,8 +121,8 @@ struct PublishAssembly {
         guard let record, let shape, received + payload.count <= bodyBytes else { return false }
         guard let start = payload.baseAddress else { return true }
         guard isChunked else {
-            (node.store.memory.bytes(of: record) + shape.bodyOffset + received).copyMemory(
-                from: start, byteCount: payload.count)
+            let destination = node.store.memory.bytes(of: record) + shape.bodyOffset + received
+            destination.copyMemory(from: start, byteCount: payload.count)
             received += payload.count
             return true
         }
@@ -125,7 +130,8 @@ struct PublishAssembly {
         return true
     }
 
-    /// Copies part of a large body into its chunks. A chunk that becomes complete is journaled if the body has an id.
+    /// Copies part of a large body into its chunks, allocating each chunk when its first byte arrives. If
+    /// `isWrittenAsItComes`, each chunk is journaled as soon as it is complete.
     private mutating func appendToChunks(
         _ payload: UnsafeRawBufferPointer, of record: RecordPosition, _ shape: MessageRecord.Shape, in node: Node
     ) {
@@ -167,7 +173,8 @@ struct PublishAssembly {
             isMandatory: isMandatory)
     }
 
-    /// The whole message with its queues.
+    /// Routes the complete message, with any `CC` and `BCC` keys added to `route`, and returns it ready for
+    /// `Node.publish`.
     func publish(on route: CachedRoute) -> Publish {
         let header = header ?? []
         let route = route.including(copies, header: header)

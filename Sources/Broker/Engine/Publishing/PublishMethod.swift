@@ -15,6 +15,7 @@ struct PublishMethod {
     /// The length bytes of the exchange and of the routing key.
     private static let lengthBytes = 2
 
+    /// Parses the payload of a `basic.publish` frame. The result points into `payload`, and must not outlive it.
     @inline(__always)
     init(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
         do throws(WireError) {
@@ -22,9 +23,9 @@ struct PublishMethod {
             _ = try reader.readBytes(Self.prefixBytes)
             exchange = try reader.readShortBytes()
             routingKey = try reader.readShortBytes()
-            let bits = try reader.readUInt8()
-            isMandatory = bits & 1 != 0
-            isImmediate = bits & 2 != 0
+            let flagBits = try reader.readUInt8()
+            isMandatory = flagBits & 1 != 0
+            isImmediate = flagBits & 2 != 0
             guard reader.remaining == 0 else { throw WireError.malformed }
             key = UnsafeRawBufferPointer(
                 start: payload.baseAddress.map { $0 + Self.prefixBytes },
@@ -47,7 +48,7 @@ struct PublishMethod {
         isImmediate = false
     }
 
-    /// The keys of `BCC` in a stored key.
+    /// The `BCC` keys, which follow the routing key in the `key` of a stored message.
     var blindCopies: [[UInt8]] {
         var reader = WireReader(key.dropFirst(exchange.count + routingKey.count + Self.lengthBytes))
         var copies: [[UInt8]] = []

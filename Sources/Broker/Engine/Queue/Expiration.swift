@@ -15,6 +15,7 @@ enum Expiration {
         return try parse(text)
     }
 
+    /// Parses an optional sign and digits. The checks are separate because RabbitMQ has its own error text for each.
     private static func parse(_ text: UnsafeRawBufferPointer) throws(ProtocolException) -> UInt64 {
         let expiration = String(decoding: text, as: UTF8.self)
         func invalid(_ why: String) -> ProtocolException {
@@ -27,7 +28,7 @@ enum Expiration {
         guard !number.isEmpty else { throw invalid("no_integer") }
         let rest = digits.dropFirst(number.count)
         guard rest.isEmpty else { throw invalid("{leftover_string,\"\(rest)\"}") }
-        let value = Int64(sign + number)
+        let value = Int64(sign + number)  // nil if the number overflows
         if sign == "-", value != 0 { throw invalid("{value_negative,\(sign)\(number)}") }
         guard let value, value <= maxMilliseconds else { throw invalid("{value_too_large,\(number)}") }
         return UInt64(value)

@@ -2,7 +2,6 @@ internal import WarrenJournal
 
 /// Messages that leave a queue, or come back to it.
 extension Node {
-
     /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, the publish is confirmed at
     /// once, because a crash can no longer lose anything (RabbitMQ, "Publisher Confirms": "when it is delivered and
     /// acknowledged"). During a commit the publisher waits for the disk, because a crash may undo the commit and
@@ -16,6 +15,7 @@ extension Node {
         end(entry, of: queue)
     }
 
+    /// Whether an ack may confirm a publish that is not on disk yet. It may not during a commit; see `acknowledge`.
     private var mayConfirmEarly: Bool {
         #if PLANTED_FAULTS
             if plantedFault == .confirmInCommit { return true }
@@ -31,6 +31,8 @@ extension Node {
         end(entry, of: queue)
     }
 
+    /// Removes a message for good. If the queue is mirrored and the message is this node's own, the mirrors are told to
+    /// remove it too.
     @inline(__always)
     private func end(_ entry: QueueEntry, of queue: Queue) {
         if let leader = queue.mirrorLeader, !entry.isRelayed { leader.ended(entry) }
@@ -46,7 +48,8 @@ extension Node {
         classic.deliveredUpTo = max(classic.deliveredUpTo, entry.arrival)
     }
 
-    /// Settles a delivery: the message is requeued, dead-lettered or removed.
+    /// Settles a delivery: the message is requeued, dead-lettered or removed. A deleted queue is released once nothing
+    /// refers to it any more.
     func settle(_ entry: QueueEntry, of queue: Queue, _ settlement: Settlement) {
         if entry.isRelayed || queue.isStale(entry) {
             // The message is not in this node's current copy of the queue, so only the reference to it is released.

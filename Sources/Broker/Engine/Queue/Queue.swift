@@ -63,6 +63,8 @@ final class Queue {
     /// The queue's index in the node's list of queues.
     var listPosition = 0
 
+    /// Creates an empty queue. Its contents depend on its type and, for a classic queue, on whether this node is its
+    /// home. The policy is not applied yet; see `applyPolicy`.
     init(id: UInt64, name: String, virtualHost: VirtualHost, settings: QueueDefinition, node: Node) {
         self.id = id
         self.name = name
@@ -162,6 +164,7 @@ final class Queue {
 
     func postpone(_ pending: PendingRequest) { postponed.append(pending) }
 
+    /// Submits the postponed requests to the node again, in their original order.
     func retryPostponed() {
         let requests = postponed
         postponed = []
@@ -185,12 +188,15 @@ final class Queue {
     func forward(_ settlement: Settlement, of delivery: UnackedDelivery, on channel: Channel) -> Bool {
         switch contents {
         case .classic:
+            // The queue is on this node, so there is nothing to send, unless it is mirrored and its leader has changed.
             guard mirroring != nil else { return true }
             guard delivery.entry.isRelayed else { return !isStale(delivery.entry) }
-            // The delivery was made by the previous leader.
+            // The previous leader made the delivery, so settling it there does not affect this node's messages.
             _ = channel.settleRelayed(delivery, settlement)
             return false
-        case .relayed(let relayed): return channel.settleRelayed(delivery, settlement) == relayed.home
+        case .relayed(let relayed):
+            let deliveringNode = channel.settleRelayed(delivery, settlement)
+            return deliveringNode == relayed.home
         case .quorum(let quorum): return quorum.settle(delivery, settlement)
         }
     }
@@ -208,6 +214,7 @@ final class Queue {
     /// Requeues a delivery (RabbitMQ, "Negative Acknowledgements": "its original position, if possible").
     func requeue(_ entry: QueueEntry) {
         var entry = entry
+        // `oddTerm` has a meaning only while the message is unacknowledged.
         entry.flags = (entry.flags & ~QueueEntry.oddTerm) | QueueEntry.redelivered
         putBack(entry)
     }
@@ -217,6 +224,7 @@ final class Queue {
         // If the message cannot be put back here, just release it. Another node requeues the deliveries that it made,
         // and a deleted queue accepts no messages.
         guard let classic, !isDeleted, !entry.isRelayed else {
+            // Unlike `drop`, `forget` reports no removal to the journal or the mirrors.
             return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
         }
         classic.putBack(entry)
@@ -228,7 +236,7 @@ final class Queue {
     /// may be gone by then.
     var subscribed: [Consumer] { consumers.all.filter { !$0.isCancelled } }
 
-    /// Whether the only consumer subscribed as exclusive.
+    /// Whether an exclusive consumer has the queue. Such a consumer is always the only one.
     var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
 
     /// Whether unacknowledged deliveries or consumers refer to the queue. These references do not retain the queue, so
@@ -239,7 +247,8 @@ final class Queue {
     /// Whether an auto-delete queue has lost its last consumer (AMQP 0-9-1, `queue.declare` auto-delete).
     var isAbandoned: Bool { settings.isAutoDelete && hadConsumer && consumers.isEmpty && !isDeleted && isLocal }
 
-    /// Whether the queue has been unused for as long as `expires` allows. The home or the leader decides.
+    /// Whether the queue has been unused for as long as `expires` allows. Only the queue's home node or leader can
+    /// tell, so this is false on every other node.
     var isUnusedTooLong: Bool {
         switch contents {
         case .classic(let classic): classic.isUnusedTooLong

@@ -43,7 +43,7 @@ struct QueueEntry: BitwiseCopyable {
     /// priorities it is 0, and the sequence equals the arrival number.
     let sequence: UInt64
     /// The record's position in memory, or its location in the journal if the entry is cold.
-    private let place: UInt64
+    private let recordAddress: UInt64
     /// Bytes of the body, for the queue's statistics.
     let bodyBytes: UInt32
     var flags: UInt32
@@ -53,31 +53,34 @@ struct QueueEntry: BitwiseCopyable {
     /// A message whose record is in memory.
     @inline(__always)
     init(sequence: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
-        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: expiry)
+        self.init(
+            sequence: sequence, recordAddress: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: expiry)
     }
 
     /// A delivery that another node has sent over a relay. That node's delivery tag is the `sequence`.
     init(deliveryTag: UInt64, relay: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
         self.init(
-            sequence: deliveryTag, place: record.rawValue, bodyBytes: bodyBytes, flags: flags | Self.relayed,
+            sequence: deliveryTag, recordAddress: record.rawValue, bodyBytes: bodyBytes, flags: flags | Self.relayed,
             detail: relay)
     }
 
     /// A delivery of a quorum queue.
     init(sequence: UInt64, subscription: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
-        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: subscription)
+        self.init(
+            sequence: sequence, recordAddress: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: subscription
+        )
     }
 
     /// A cold message: its record is only in the journal.
     init(sequence: UInt64, cold location: JournalLocation, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
         self.init(
-            sequence: sequence, place: location.rawValue, bodyBytes: bodyBytes,
+            sequence: sequence, recordAddress: location.rawValue, bodyBytes: bodyBytes,
             flags: flags | Self.cold | Self.journaled | Self.bits(of: location.segment), detail: expiry)
     }
 
-    private init(sequence: UInt64, place: UInt64, bodyBytes: UInt32, flags: UInt32, detail: UInt64) {
+    private init(sequence: UInt64, recordAddress: UInt64, bodyBytes: UInt32, flags: UInt32, detail: UInt64) {
         self.sequence = sequence
-        self.place = place
+        self.recordAddress = recordAddress
         self.bodyBytes = bodyBytes
         self.flags = flags
         self.detail = detail
@@ -86,6 +89,7 @@ struct QueueEntry: BitwiseCopyable {
     /// The message's number in the order of arrival, regardless of its priority; see `sequence`.
     @inline(__always)
     var arrival: UInt64 { Self.arrival(of: sequence) }
+    /// The arrival number in a sequence, which is its bits below `levelShift`.
     @inline(__always)
     static func arrival(of sequence: UInt64) -> UInt64 { sequence & ((1 << levelShift) - 1) }
 
@@ -98,19 +102,20 @@ struct QueueEntry: BitwiseCopyable {
     /// For a delivery of a quorum queue: the id of its `QuorumSubscription`.
     var subscription: UInt64 { detail }
 
+    /// The `detail` of a `disowned` delivery, which has the `relayed` flag but came over no relay.
     private static let noRelay: UInt64 = 0
 
     /// Position of the record in memory; the entry must not be cold.
     @inline(__always)
     var record: RecordPosition {
         assert(!isCold)
-        return RecordPosition(rawValue: place)
+        return RecordPosition(rawValue: recordAddress)
     }
 
     /// Location of the record in the journal; the entry must be cold.
     var location: JournalLocation {
         assert(isCold)
-        return JournalLocation(rawValue: place)
+        return JournalLocation(rawValue: recordAddress)
     }
 
     @inline(__always)
@@ -139,36 +144,40 @@ struct QueueEntry: BitwiseCopyable {
     /// Whether the message is stored in the given journal segment.
     @inline(__always)
     func isJournaled(in segment: UInt64) -> Bool {
-        isJournaled && self.segment == UInt32(truncatingIfNeeded: segment) & (.max >> Self.segmentShift)
+        let segmentMask = UInt32.max >> Self.segmentShift
+        return isJournaled && self.segment == (UInt32(truncatingIfNeeded: segment) & segmentMask)
     }
 
     /// The flags of a message that is stored in the given journal segment.
     @inline(__always)
     static func flags(journaledIn segment: UInt64) -> UInt32 { persistent | journaled | bits(of: segment) }
 
+    /// The low 24 bits of a segment number, shifted to their position in `flags`.
     @inline(__always)
     private static func bits(of segment: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: segment) << segmentShift }
 
     /// Selects the bits of `flags` that are not part of the segment number.
-    private static let ownFlags: UInt32 = (1 << segmentShift) - 1
+    private static let nonSegmentBits: UInt32 = (1 << segmentShift) - 1
 
     /// The same message as a cold entry.
     func evicted(at location: JournalLocation) -> QueueEntry {
         QueueEntry(
-            sequence: sequence, cold: location, bodyBytes: bodyBytes, flags: flags & Self.ownFlags, expiry: expiry)
+            sequence: sequence, cold: location, bodyBytes: bodyBytes, flags: flags & Self.nonSegmentBits, expiry: expiry
+        )
     }
 
     /// The same message after it has been read from disk into memory.
     func warmed(at record: RecordPosition) -> QueueEntry {
         QueueEntry(
-            sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold, detail: detail)
+            sequence: sequence, recordAddress: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold,
+            detail: detail)
     }
 
     /// The same message, stored at another location in the journal.
     func moved(to location: JournalLocation) -> QueueEntry {
         guard !isCold else { return evicted(at: location) }
         var entry = self
-        entry.flags = (flags & Self.ownFlags) | Self.bits(of: location.segment)
+        entry.flags = (flags & Self.nonSegmentBits) | Self.bits(of: location.segment)
         return entry
     }
 
@@ -176,7 +185,8 @@ struct QueueEntry: BitwiseCopyable {
     /// releases its record, because the message now belongs to the current leader.
     var disowned: QueueEntry {
         QueueEntry(
-            sequence: sequence, place: place, bodyBytes: bodyBytes, flags: flags | Self.relayed, detail: Self.noRelay)
+            sequence: sequence, recordAddress: recordAddress, bodyBytes: bodyBytes, flags: flags | Self.relayed,
+            detail: Self.noRelay)
     }
 
     /// The same message without the `journaled` flag, so that it no longer counts as live in its journal segment.

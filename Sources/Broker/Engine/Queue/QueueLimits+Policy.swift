@@ -4,6 +4,7 @@ internal import WarrenManagementModel
 /// Merges a queue's arguments with its policy (RabbitMQ, "Policies"). If both set a number, the smaller one applies.
 /// For other settings the argument takes precedence.
 extension QueueLimits {
+    /// Returns these limits, which were read from `arguments`, combined with those of a policy.
     func merged(with policy: Policy?, arguments: FieldTable) -> QueueLimits {
         guard let policy else { return self }
         var merged = self
@@ -19,9 +20,10 @@ extension QueueLimits {
             merged.deadLettersRefused = overflow == "reject-publish-dlx"
         }
         if policy.doubt != nil {
-            // It is unknown which policy applies. The correct policy might refuse or dead-letter messages, so the queue
-            // must not drop any based on its arguments alone. The length limit and the TTLs of an operator policy still
-            // apply, so that a client cannot evade them by its choice of a queue name.
+            // It is unknown which policy applies, and the correct one might keep or dead-letter messages. So the queue
+            // must not drop any because of its arguments alone: it refuses publishes when it is full, and ignores the
+            // TTL and `expires` arguments. The length limit and an operator policy's TTLs still apply, so that a client
+            // cannot evade them by its choice of a queue name.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
             merged.messageTTL = Self.shorter(nil, policy.number("message-ttl"))
@@ -47,13 +49,13 @@ extension QueueLimits {
 extension DeadLetterTarget {
     /// Takes each setting from the arguments, or else from the policy; nil without an exchange.
     init?(_ arguments: FieldTable, policy: Policy?) {
-        func name(_ argument: String, _ setting: String) -> [UInt8]? {
-            guard case .bytes(let name) = arguments[argument] ?? policy?.definition[setting] else { return nil }
-            return name
+        func value(argument: String, setting: String) -> [UInt8]? {
+            guard case .bytes(let bytes) = arguments[argument] ?? policy?.definition[setting] else { return nil }
+            return bytes
         }
-        guard let exchange = name(Self.exchangeArgument, "dead-letter-exchange") else { return nil }
+        guard let exchange = value(argument: Self.exchangeArgument, setting: "dead-letter-exchange") else { return nil }
         self.exchange = exchange
-        routingKey = name(Self.routingKeyArgument, "dead-letter-routing-key")
+        routingKey = value(argument: Self.routingKeyArgument, setting: "dead-letter-routing-key")
     }
 }
 
@@ -79,6 +81,7 @@ extension Queue {
         if let doubt = policy?.doubt {
             node.report(.policyInDoubt("queue '\(name)' in vhost '\(virtualHost.name)'", cause: doubt))
         }
+        // The new policy may ask for other mirrors.
         node.cluster?.mirrors.scheduleReview()
         let arguments = settings.arguments
         let declaredLimits = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
@@ -92,6 +95,8 @@ extension Queue {
             deadLetterTarget = target
         }
         guard let classic else { return }
+        // Act on the new limits: restart the `expires` countdown, dead-letter the rejected messages that were waiting,
+        // and check the length.
         classic.lifetimeChanged()
         classic.deadLetterRejected()
         classic.noteLength()

@@ -29,7 +29,7 @@ struct QueueLimits: Hashable {
     private init() {}
 
     /// The longest TTL and the longest `expires` in a declaration: ten years of 365 days, in milliseconds.
-    private static let maxTime = 315_360_000_000
+    private static let maxMilliseconds = 315_360_000_000
 
     /// Reads the limits from a queue's arguments.
     ///
@@ -38,7 +38,7 @@ struct QueueLimits: Hashable {
         let reader = ArgumentReader(arguments, queue: queue, virtualHost: virtualHost)
         func milliseconds(_ name: String) throws(ProtocolException) -> UInt64? {
             guard let value = try reader.count(name) else { return nil }
-            guard value <= Self.maxTime else { throw reader.invalid(name, "{value_too_large,\(value)}") }
+            guard value <= Self.maxMilliseconds else { throw reader.invalid(name, "{value_too_large,\(value)}") }
             return UInt64(value)
         }
         maxLength = try reader.count("x-max-length")

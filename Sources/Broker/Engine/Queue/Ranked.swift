@@ -12,6 +12,7 @@ extension Deque where Element: Ranked {
     @inline(__always)
     mutating func insertByPriority(_ consumer: Element) {
         guard let last, last.priority < consumer.priority else { return append(consumer) }
+        // Binary search for the first consumer with a lower priority.
         var low = 0
         var high = count - 1
         while low < high {

@@ -36,6 +36,7 @@ struct ClientCounts {
         ofPeers.values.reduce(own[key] ?? 0) { $0 + ($1[key] ?? 0) }
     }
 
+    /// Changes this node's count by `number`, which may be negative.
     mutating func add(_ number: Int, for key: Key) {
         let count = own[key, default: 0] + number
         own[key] = count == 0 ? nil : count
@@ -50,11 +51,15 @@ struct ClientCounts {
         if id.kind == .userLimit { changed.formUnion([Key(.userConnections, id.name), Key(.userChannels, id.name)]) }
     }
 
-    // order-free: the keys go into a set.
-    mutating func peerUp() { changed.formUnion(own.keys) }
+    /// Schedules all of this node's counts to be sent again, because a peer that has just come up has none of them.
+    mutating func peerUp() {
+        // order-free: the keys go into a set.
+        changed.formUnion(own.keys)
+    }
     mutating func peerDown(_ peer: UInt32) { ofPeers[peer] = nil }
 
-    /// Handles a frame of kind `ClusterFrame.Kind.clientCount`.
+    /// Stores a peer's count from a `clientCount` frame. The payload is the kind (1 byte) followed by the name of the
+    /// vhost or user. The frame's `group` field carries the count.
     mutating func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let kind = frame.payload.first.flatMap(Kind.init), let count = UInt32(exactly: frame.group) else {
             throw .malformed
@@ -73,11 +78,12 @@ struct ClientCounts {
 }
 
 extension Node {
+    /// Adds `number`, which may be negative, to this node's count of connections or channels.
     func count(_ number: Int, for key: ClientCounts.Key) {
         if number != 0 { clientCounts.add(number, for: key) }
     }
 
-    /// The limit of a count if the count has reached it; otherwise nil.
+    /// Returns the limit if the count across all nodes has reached it. Nil if there is still room, or no limit.
     func reachedLimit(_ key: ClientCounts.Key) -> Int? {
         guard let limit = limit(of: key), clientCounts.total(key) >= limit else { return nil }
         return limit
@@ -93,7 +99,8 @@ extension Node {
 }
 
 extension ClusterMember {
-    /// Tells the other nodes of the changed counts that have a limit.
+    /// Sends each changed count that has a limit to the other nodes that are up. `ClientCounts.receive` describes the
+    /// frame.
     func sendClientCounts(of node: Node) {
         for (key, count) in node.clientCounts.removeChanged() where node.limit(of: key) != nil {
             for home in upHomes {

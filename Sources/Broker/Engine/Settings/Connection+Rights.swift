@@ -46,7 +46,7 @@ extension Connection {
         route?.lastAuthorizedConnection = id
     }
 
-    /// Throws unless the user may also use the keys of `CC` and `BCC`.
+    /// Throws unless the user may also publish with the routing keys in a message's `CC` and `BCC` headers.
     func checkPublish(copies: [[UInt8]], on route: CachedRoute) throws(ProtocolException) {
         try rights.checkPublish(to: route.exchange.name, copies: copies.map { String(decoding: $0, as: UTF8.self) })
     }
@@ -55,9 +55,9 @@ extension Connection {
     func recount(isOpen: Bool = true) {
         guard !isRelay else { return }
         let current = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)
-        node.count(
-            current.connections - counted.connections, for: ClientCounts.Key(.vhostConnections, virtualHost.name))
-        node.count(current.connections - counted.connections, for: ClientCounts.Key(.userConnections, user))
+        let connectionChange = current.connections - counted.connections
+        node.count(connectionChange, for: ClientCounts.Key(.vhostConnections, virtualHost.name))
+        node.count(connectionChange, for: ClientCounts.Key(.userConnections, user))
         node.count(current.channels - counted.channels, for: ClientCounts.Key(.userChannels, user))
         counted = current
     }

@@ -14,6 +14,9 @@ extension Node {
         return cluster == nil ? configuration.name : "warren"
     }
 
+    /// Adds or replaces a setting. A setting of kind `vhost` creates its vhost if necessary.
+    ///
+    /// - Throws: If the setting belongs to a vhost that does not exist.
     func set(_ setting: Setting) throws(ProtocolException) -> NodeAnswer {
         let id = setting.id
         if id.kind == .vhost { topology.addVirtualHost(named: id.vhost, permittingGuest: false) }
@@ -23,10 +26,14 @@ extension Node {
         return .done
     }
 
+    /// Removes a setting. Removing a user also removes its limits and permissions, and closes its connections.
+    ///
+    /// - Throws: If the setting belongs to a vhost that does not exist.
     func clear(_ id: Setting.ID) throws(ProtocolException) -> NodeAnswer {
         try change(id) { $0.clear(id) }
         guard id.kind == .user else { return .done }
         topology.clearLimitsAndPermissions(of: id.name)
+        // The node's configuration may have a user of the same name, who stays connected.
         guard user(named: id.name) == nil else { return .done }
         closeConnections(ofDeletedUser: id.name)
         return .done
@@ -49,6 +56,8 @@ extension Node {
         clientCounts.limitChanged(id)
     }
 
+    /// Copies an operator policy from the vhost's settings to its policies, or removes it there if it was cleared. If
+    /// that changes anything, the policies are applied to the queues again.
     private func operatorPolicyChanged(_ name: String, in host: VirtualHost) {
         var policy: Policy?
         // The policy was checked when it was set.
@@ -58,13 +67,14 @@ extension Node {
 
     // MARK: Journal and snapshots
 
-    /// The changes that recreate the settings of a vhost, or of the whole broker. If the user guest or its permission
-    /// was deleted, they include that deletion, because both exist by default when a replay starts.
+    /// The changes that recreate the settings of a vhost, or of the whole broker if `host` is nil. If the user guest or
+    /// its permission was deleted, they include that deletion, because both exist by default when a replay starts.
     func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
         let table = host?.settings ?? topology.settings
         let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
         let guestRemoval: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
-        return (guestRemoval + table.all.map(TopologyChange.setSetting)).map { (topology.index, $0) }
+        let changes = guestRemoval + table.all.map(TopologyChange.setSetting)
+        return changes.map { (topology.index, $0) }
     }
 
     /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
@@ -77,17 +87,18 @@ extension Node {
         let currentSettings = topology.settings.all + topology.sortedVirtualHosts.flatMap(\.settings.all)
         for id in currentSettings.map(\.id) {
             let isInSnapshot = snapshotSettings[id.vhost]?[id.kind, id.name, detail: id.detail ?? ""] != nil
-            if isInSnapshot { continue }
-            if id.name == Users.guest, id.kind == .user || id.kind == .permission { continue }
+            let isUserOrPermission = id.kind == .user || id.kind == .permission
+            let isGuestDefault = isUserOrPermission && id.name == Users.guest
+            if isInSnapshot || isGuestDefault { continue }
             _ = apply(.clearSetting(id), index: snapshot.index)
         }
     }
 
     // MARK: Queues
 
-    /// A queue's definition with its vhost's default type, which applies to durable queues that outlive their clients
-    /// (RabbitMQ, "Virtual Hosts": default queue type). An existing classic queue can still be redeclared without a
-    /// type.
+    /// Turns the definition into that of a quorum queue if that is the vhost's default type and `takesDefaultType`
+    /// holds (RabbitMQ, "Virtual Hosts": default queue type). If a classic queue of this name exists, the definition is
+    /// returned unchanged, so that the queue can still be redeclared without a type.
     func withDefaultType(
         _ definition: QueueDefinition, of name: String, in host: VirtualHost
     ) -> QueueDefinition {
@@ -118,7 +129,7 @@ extension ProtocolException {
 }
 
 extension QueueDefinition {
-    /// Whether the default type of a vhost applies to such a queue.
+    /// Whether a vhost's default queue type applies: the queue declares no type, and outlives its clients.
     var takesDefaultType: Bool {
         arguments[QueueArguments.type] == nil && isDurable && !isAutoDelete && exclusiveOwner == nil
     }

@@ -35,8 +35,9 @@ extension Users {
         fixed.first { $0.name.exact == name.exact }.map { UserInfo(administrator: $0.name, $0.hash) }
     }
 
-    /// A user's permission according to a vhost's settings. A configured user may do everything, unless a stored
-    /// permission says otherwise.
+    /// A user's permission according to a vhost's settings; nil if the user may not use the vhost. A user from the
+    /// node's configuration may do everything, unless a stored permission says otherwise. `isStored` is whether the
+    /// broker's settings have this user. A permission whose user exists in neither place is ignored.
     func permission(of name: String, in vhost: String, _ settings: SettingTable, isStored: Bool) -> PermissionInfo? {
         let isFixed = fixed.contains { $0.name.exact == name.exact }
         if isStored || isFixed, case .permission(let permission)? = settings[.permission, name] { return permission }

@@ -11,15 +11,15 @@ final class Rights {
         private let pattern: Pattern?
         let allowsAll: Bool
 
-        /// An empty expression stands for `^$`. Expressions are checked when they are set; an invalid one allows
-        /// nothing.
+        /// Compiles a regular expression, where an empty one stands for `^$`. Nil allows nothing. So does an invalid
+        /// expression, although those are refused when a permission is set.
         init(_ text: String?) {
             allowsAll = text == ".*"
             pattern = allowsAll ? nil : text.flatMap { try? Pattern($0.isEmpty ? "^$" : $0) }
         }
 
-        /// Whether the rule allows `name`. An argument or a URL can hold text that is too long to be a name, and no
-        /// expression matches such text.
+        /// Whether the rule allows `name`. Text that is too long to be an AMQP name, as an argument or a URL can hold,
+        /// matches no expression. The steps that matching takes are deducted from `budget`.
         func allows(_ name: String, budget: inout Pattern.Budget) throws(Pattern.LimitReached) -> Bool {
             guard let pattern else { return allowsAll }
             guard name.utf8.count <= Limits.shortStringBytes else { return false }
@@ -63,7 +63,7 @@ final class Rights {
         budget = Pattern.Budget()
         switch request {
         case .declareExchange(_, _, _, passive: true), .declareQueue(_, _, passive: true), .cancel, .reap: break
-        // This only checks whether a direct reply-to client is still connected.
+        // Declaring a direct reply-to queue creates nothing. It only checks whether its client is still connected.
         case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
         case .declareExchange(let name, _, let flags, _):
             try check(
@@ -92,16 +92,16 @@ final class Rights {
         try check(key: key, on: exchange, isPublish: true)
     }
 
-    /// Throws unless the user may also use the keys of `CC` and `BCC`. A message can have thousands, so together they
-    /// get only the step budget of a single match.
+    /// Throws unless the user may also publish with the routing keys in `CC` and `BCC`. A message can have thousands of
+    /// them, so together they get only the step budget of a single match.
     func checkPublish(to exchange: String, copies: [String]) throws(ProtocolException) {
         budget = Pattern.Budget(steps: Pattern.maxSteps)
         for key in copies { try check(key: key, on: exchange, isPublish: true) }
     }
 
-    /// Checks a declaration. The argument `target` names an exchange that messages are forwarded to. Setting it
-    /// requires read permission on the object and write permission on that exchange, unless the object already exists
-    /// with that target.
+    /// Throws unless the user may declare a queue or an exchange. `target` is the name of the argument that sets its
+    /// dead-letter or alternate exchange. Setting that argument also requires read permission on the object and write
+    /// permission on that exchange, unless the existing object (`currentArguments`) already has the same value.
     private func check(
         declaring object: Destination, _ arguments: FieldTable, currentArguments: FieldTable?, target: String
     ) throws(ProtocolException) {
@@ -113,6 +113,7 @@ final class Rights {
         try check(write, .exchange(String(decoding: exchange, as: UTF8.self)))
     }
 
+    /// Throws unless the rule allows a queue or an exchange. Permissions call the default exchange `amq.default`.
     private func check(_ rule: Rule, _ object: Destination) throws(ProtocolException) {
         switch object {
         case .queue(let name): try check(rule, name, "queue '\(name)'")
@@ -122,12 +123,14 @@ final class Rights {
         }
     }
 
+    /// Throws if the user has a topic permission for this exchange that does not allow the routing key. A publish is
+    /// checked against the write expression, and a binding against the read expression.
     private func check(key: String, on exchange: String, isPublish: Bool) throws(ProtocolException) {
-        // Apply the topic permission to a missing exchange too, because it may be declared before the request is
-        // carried out.
         guard case .topicPermission(let permission)? = host.settings[.topicPermission, user, detail: exchange] else {
             return
         }
+        // Only topic exchanges are restricted. A missing exchange is checked too, because it may be declared before the
+        // request is carried out.
         if let existingExchange = host.exchanges[exchange], existingExchange.settings.kind != .topic { return }
         let rules = topics[exchange] ?? (Rule(permission.expanded(\.write)), Rule(permission.expanded(\.read)))
         topics[exchange] = rules
@@ -153,7 +156,13 @@ extension TopicPermissionInfo {
     /// escaped, so a dot or another special character in them matches only itself.
     func expanded(_ expression: KeyPath<TopicPermissionInfo, String>) -> String {
         func literal(_ name: String) -> String {
-            name.unicodeScalars.map { "\\^$.|?*+()[]{}-".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }.joined()
+            let specialCharacters = "\\^$.|?*+()[]{}-".unicodeScalars
+            var escaped = ""
+            for scalar in name.unicodeScalars {
+                if specialCharacters.contains(scalar) { escaped += "\\" }
+                escaped.unicodeScalars.append(scalar)
+            }
+            return escaped
         }
         return self[keyPath: expression].replacing("{username}", with: literal(user))
             .replacing("{vhost}", with: literal(vhost))

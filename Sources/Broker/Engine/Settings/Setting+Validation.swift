@@ -11,7 +11,9 @@ extension Setting {
         "delivery-limit",
     ]
 
-    /// The setting as it is stored: a user with a hash in place of the password.
+    /// Validates the setting and returns it in the form in which it is stored. A user's password is replaced by its
+    /// hash, and an operator policy is marked as one.
+    ///
     /// - Throws: An `EndpointError` if the setting is invalid, or could not be read back after a restart.
     func checked() throws(EndpointError) -> Setting {
         let resource = id.description
@@ -20,11 +22,13 @@ extension Setting {
         switch self {
         case .user(let user): stored = .user(try Self.hashed(user, resource))
         case .userLimit(let limit):
-            guard ![LimitInfo.connections, LimitInfo.channels].contains(limit.name) else { break }
-            throw .refused(resource, reason: Self.unrecognised(limit, in: "user-limits"))
+            guard [LimitInfo.connections, LimitInfo.channels].contains(limit.name) else {
+                throw .refused(resource, reason: Self.unrecognised(limit, in: "user-limits"))
+            }
         case .vhostLimit(let limit):
-            guard ![LimitInfo.connections, LimitInfo.queues].contains(limit.name) else { break }
-            throw .invalid(resource, Self.unrecognised(limit, in: "limits"))
+            guard [LimitInfo.connections, LimitInfo.queues].contains(limit.name) else {
+                throw .invalid(resource, Self.unrecognised(limit, in: "limits"))
+            }
         case .globalParameter(let parameter):
             guard parameter.name == GlobalParameter.clusterName else { break }
             // The cluster name is sent in `connection.start`, which must fit into the smallest frame.
@@ -32,8 +36,9 @@ extension Setting {
                 throw .refused(resource, reason: "the name of the cluster is text of up to 255 bytes")
             }
         case .vhost(let vhost):
-            guard let type = vhost.defaultQueueType, !["classic", QuorumSettings.type].contains(type) else { break }
-            throw .refused(resource, reason: "the default queue type is 'classic' or 'quorum', not '\(type)'")
+            if let type = vhost.defaultQueueType, !["classic", QuorumSettings.type].contains(type) {
+                throw .refused(resource, reason: "the default queue type is 'classic' or 'quorum', not '\(type)'")
+            }
         case .tracing: break
         case .permission(let permission):
             try Self.check([permission.configure, permission.write, permission.read], resource)
@@ -52,8 +57,8 @@ extension Setting {
 
     /// Throws if a name that this kind of setting needs is empty, or if any name is too long.
     private func checkNames(_ resource: String) throws(EndpointError) {
-        let isNamed = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
-        let lacksName = isNamed && id.name.isEmpty
+        let needsName = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
+        let lacksName = needsName && id.name.isEmpty
         let lacksVhost = id.kind.isOfVhost && id.vhost.isEmpty
         guard id.isStorable, !lacksName, !lacksVhost else {
             throw .refused(resource, reason: "a name has 1 to 255 bytes")
@@ -73,6 +78,10 @@ extension Setting {
         _ = try Policy(checking: policy)
     }
 
+    /// Returns the user with a validated password hash and without a plain password. `resource` names the user in
+    /// errors.
+    ///
+    /// - Throws: If the algorithm is unknown, the hash is not base64, or both a password and a hash are given.
     private static func hashed(_ user: UserInfo, _ resource: String) throws(EndpointError) -> UserInfo {
         let algorithmName = user.hashingAlgorithm ?? PasswordHash.Algorithm.sha256.rawValue
         guard let algorithm = PasswordHash.Algorithm(rawValue: algorithmName) else {
@@ -92,6 +101,7 @@ extension Setting {
         return UserInfo(name: user.name, passwordHash: hash.base64, hashingAlgorithm: algorithmName, tags: user.tags)
     }
 
+    /// Throws if any of the regular expressions is invalid.
     private static func check(_ expressions: [String], _ resource: String) throws(EndpointError) {
         for text in expressions {
             do throws(Pattern.Invalid) {
@@ -102,12 +112,13 @@ extension Setting {
         }
     }
 
-    private static func unrecognised(_ limit: LimitInfo, in place: String) -> String {
-        "Unrecognised terms [{\(JSONValue.string(limit.name).erlangTerm),\(limit.value)}] in \(place)"
+    /// RabbitMQ's error text for a limit with an unknown name.
+    private static func unrecognised(_ limit: LimitInfo, in parameter: String) -> String {
+        "Unrecognised terms [{\(JSONValue.string(limit.name).erlangTerm),\(limit.value)}] in \(parameter)"
     }
 }
 
 extension Setting.ID {
-    /// Whether its names fit into a record.
+    /// Whether the vhost, name and detail each fit into a short string, as `SettingRecord` requires.
     var isStorable: Bool { [vhost, name, detail ?? ""].allSatisfy { $0.utf8.count <= Limits.shortStringBytes } }
 }

@@ -61,6 +61,9 @@ enum SettingRecord {
         return Setting.ID(kind, vhost: vhost, name: name, detail: hasDetail ? detail : nil)
     }
 
+    /// Reads a setting that `write` has encoded: its ID, followed by the table that `fields(of:)` describes.
+    ///
+    /// - Throws: `WireError` if the bytes are malformed or a required field is missing.
     static func read(vhost: String, from reader: inout WireReader) throws(WireError) -> Setting {
         let id = try readID(vhost: vhost, from: &reader)
         let fields = try reader.readTable().json

@@ -31,6 +31,7 @@ struct SettingTable: Sendable {
 
     /// Removes a setting. If the id has no detail, removes all settings of that kind and name.
     mutating func clear(_ id: Setting.ID) {
+        // Take out all settings of this name. If only one detail is cleared, put the others back.
         guard var details = kinds[id.kind]?.removeValue(forKey: id.name), let detail = id.detail else { return }
         details[detail] = nil
         if !details.isEmpty { kinds[id.kind]?[id.name] = details }
@@ -38,9 +39,10 @@ struct SettingTable: Sendable {
 
     /// The value of a limit of the vhost, or of `user` if given. Nil if the limit is not set or is negative.
     func limit(_ name: String, ofUser user: String? = nil) -> Int? {
-        switch self[user == nil ? .vhostLimit : .userLimit, user ?? "", detail: name] {
-        case .vhostLimit(let limit)?, .userLimit(let limit)?: limit.value < 0 ? nil : limit.value
-        default: nil
+        let kind: Setting.Kind = user == nil ? .vhostLimit : .userLimit
+        switch self[kind, user ?? "", detail: name] {
+        case .vhostLimit(let limit)?, .userLimit(let limit)?: return limit.value < 0 ? nil : limit.value
+        default: return nil
         }
     }
 }

@@ -8,7 +8,8 @@ internal import WarrenJournal
 final class CompactionPass {
     private var segments: ArraySlice<SegmentSize>
     /// Whether to compact all the segments, instead of stopping once the journal is small enough.
-    private let isWhole: Bool
+    private let compactsAllSegments: Bool
+    /// How many attempts have failed to empty the current segment.
     private var attempt = 0
     private var contents: SegmentContents?
     private var nextRecord = 0
@@ -39,10 +40,10 @@ final class CompactionPass {
     /// queue.
     private typealias NeededName = (name: MessageName, holder: Holder, wallExpiry: UInt64)
 
-    init(_ segments: [SegmentSize], keptBytes: Int, isWhole: Bool) {
+    init(_ segments: [SegmentSize], keptBytes: Int, compactsAllSegments: Bool) {
         self.segments = segments[...]
         self.keptBytes = keptBytes
-        self.isWhole = isWhole
+        self.compactsAllSegments = compactsAllSegments
     }
 
     /// Does the next step of the pass. Returns true if the pass has ended or is waiting for another operation.
@@ -68,9 +69,12 @@ final class CompactionPass {
         resume(in: node)
     }
 
+    /// Starts an attempt on the oldest segment that still holds needed records, by reading it from disk. Ends the pass
+    /// if no segment is left, the journal is small enough by now, or the store has failed.
     private func beginSegment(in node: Node) {
         while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { moveToNextSegment() }
-        guard let size = segments.first, isWhole || !node.store.space.isRoomEnough(before: size.segment),
+        guard let size = segments.first,
+            compactsAllSegments || !node.store.space.isSmallEnough(withoutSegmentsBefore: size.segment),
             node.store.failure == nil
         else { return end(in: node) }
         guard node.store.space.mayCopy(size.bytes) else {
@@ -91,6 +95,8 @@ final class CompactionPass {
         }
     }
 
+    /// Ends the pass. The copied bytes are reported only if all segments were visited, because `JournalSpace` takes
+    /// them as the size of everything that is still needed.
     private func end(in node: Node) {
         node.store.space.ended(self, hasLeftSome: hasLeftSome, copiedBytes: segments.isEmpty ? copiedBytes : nil)
     }
@@ -125,6 +131,7 @@ final class CompactionPass {
             finished: { [self] in resume(in: $0) })
     }
 
+    /// Copies the next slice of the current segment's needed records, and finishes the attempt after the last record.
     private func copyRecords(in node: Node) {
         guard let contents, let size = segments.first else { return end(in: node) }
         guard !node.store.isBusy else {
@@ -139,6 +146,7 @@ final class CompactionPass {
         while nextRecord < contents.recordCount, recordBudget > 0, byteBudget > 0 {
             let written = contents.withRecord(nextRecord) { copyIfNeeded($0, in: node) }
             byteBudget -= written.bytes
+            // A record costs one unit for each queue entry that was looked up, and at least one.
             recordBudget -= max(1, written.names)
             nextRecord += 1
         }
@@ -150,8 +158,9 @@ final class CompactionPass {
     /// Moves on if the segment has been emptied. Otherwise tries it again, up to `Limits.rewritingAttempts` times.
     private func finishAttempt(on size: SegmentSize, _ contents: SegmentContents, in node: Node) {
         guard node.store.segmentUse.count(in: size.segment) > 0 else { return moveToNextSegment() }
-        if let failure = contents.failure, !isWhole {
-            // A message that is still needed cannot be read.
+        if let failure = contents.failure, !compactsAllSegments {
+            // A message that is still needed cannot be read. Only a pass over all segments tolerates that, because such
+            // a pass is used to clean up a damaged journal.
             node.store.fail(failure)
             return end(in: node)
         }
@@ -170,9 +179,9 @@ final class CompactionPass {
         guard let publish = PublishRecord(record) else { return (0, 0) }
         let neededNames = neededNames(in: publish, at: record.location, in: node)
         guard !neededNames.isEmpty else { return (0, publish.nameCount) }
-        let location = node.store.journal(
-            copyOf: publish, as: record.kind == RecordKind.transient.rawValue ? .transient : .publish,
-            for: neededNames.map { ($0.name, $0.wallExpiry) })
+        // The copy of a transaction's publish is an ordinary publish.
+        let kind: RecordKind = record.kind == RecordKind.transient.rawValue ? .transient : .publish
+        let location = node.store.journal(copyOf: publish, as: kind, for: neededNames.map { ($0.name, $0.wallExpiry) })
         let bodyBytes = publish.shape.bodyBytes
         for (name, holder, _) in neededNames {
             node.store.keep(bodyBytes: bodyBytes, in: location.segment)
@@ -199,7 +208,7 @@ final class CompactionPass {
         var neededNames: [NeededName] = []
         for index in 0..<publish.nameCount {
             let name = publish.name(index)
-            if let holder = holder(of: name, location, in: node), hasBody(of: publish, name, holder, in: node) {
+            if let holder = holder(of: name, location, in: node), usesSameBody(of: publish, name, holder, in: node) {
                 neededNames.append((name, holder, publish.expiry(index)))
             }
         }
@@ -223,6 +232,8 @@ final class CompactionPass {
         return entry.moved(to: new)
     }
 
+    /// The channel or queue that holds the message and refers to it in the segment of `location`. Nil if neither does,
+    /// for example because the message has been settled or already copied.
     private func holder(of name: MessageName, _ location: JournalLocation, in node: Node) -> Holder? {
         guard let queue = node.queue(id: name.queue) else { return nil }
         if let delivery = unackedDeliveries[name], let channel = node.channel(delivery.channel),
@@ -238,9 +249,10 @@ final class CompactionPass {
         return .queue(stored)
     }
 
-    /// Whether a message still has the body that a record refers to. A mirror that starts over receives its messages
-    /// again, and large ones get new bodies, which makes their earlier records obsolete.
-    private func hasBody(of publish: PublishRecord, _ name: MessageName, _ holder: Holder, in node: Node) -> Bool {
+    /// Whether the holder's message still uses the large body that this journal record refers to; always true for a
+    /// small body. A mirror that starts over receives its messages again, and large ones get new body ids, which makes
+    /// their earlier records obsolete.
+    private func usesSameBody(of publish: PublishRecord, _ name: MessageName, _ holder: Holder, in node: Node) -> Bool {
         guard publish.shape.isChunked else { return true }
         let entry =
             switch holder {

@@ -20,6 +20,7 @@ final class Defragmentation {
         guard !isRunning else { return }
         let liveBytes = store.memory.liveBytes
         let wastedBytes = store.memory.occupiedBytes - liveBytes
+        // Some of the bytes that the last pass could not free may have been freed since.
         immovableBytes = min(immovableBytes, wastedBytes)
         let allowedBytes =
             store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
@@ -33,17 +34,17 @@ final class Defragmentation {
     private func relocateReadyMessages() {
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
         var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
-        var place = DefragmentationPlace()
+        var cursor = DefragmentationCursor()
         store.node.scheduleTask(
             .control { [self] node in
                 var budget = node.sliceLimit(Limits.sliceEntries)
                 while let next = queues.first, budget > 0 {
                     budget -= 1
                     if let queue = next, !queue.isDeleted, let stored = queue.stored {
-                        let isQueueDone = stored.relocate(from: &place, budget: &budget)
+                        let isQueueDone = stored.relocate(from: &cursor, budget: &budget)
                         guard isQueueDone else { return false }
                     }
-                    place = DefragmentationPlace()
+                    cursor = DefragmentationCursor()
                     queues.removeFirst()
                 }
                 guard queues.isEmpty else { return false }
@@ -52,6 +53,7 @@ final class Defragmentation {
             })
     }
 
+    /// Relocates the messages of unacknowledged deliveries over several ticks, and then ends the pass.
     private func relocateUnackedAndFinish(in node: Node) {
         node.visitUnacked(
             { [self] _, entry, _, _, _ in relocated(entry) },
@@ -63,7 +65,8 @@ final class Defragmentation {
             })
     }
 
-    /// Relocates an entry's message and returns the changed entry; nil if the entry stays as it is.
+    /// Copies an entry's message, and the chunks of a large body, out of mostly unused memory segments. Returns the
+    /// entry that replaces it; nil if the entry stays as it is.
     func relocated(_ entry: QueueEntry) -> QueueEntry? {
         guard !entry.isCold else { return nil }
         let oldBytes = store.memory.bytes(of: entry.record)
@@ -79,10 +82,13 @@ final class Defragmentation {
         guard store.memory.isWorthRelocating(entry.record) else { return nil }
         let id = MessageRecord.bodyID(of: oldBytes, shape)
         let record = relocate(entry.record)
+        // A body that has been journaled has an id, which must now lead to the new record.
         if id != 0 { store.bodies[id] = record }
         return entry.warmed(at: record)
     }
 
+    /// Relocates the chunks of a large body that lie in mostly unused memory segments, unless another record shares
+    /// them.
     private func relocateChunks(of record: UnsafeMutableRawPointer, _ shape: MessageRecord.Shape) {
         for index in 0..<shape.chunkCount {
             var chunk = MessageRecord.chunk(index, of: record, shape)
@@ -107,6 +113,7 @@ final class Defragmentation {
         let isOnDisk = MessageRecord.location(of: oldBytes) < store.journal.readable
         if hasPublisher, !isOnDisk { return nil }
         let record = relocate(entry.record)
+        // No confirm waits for the copy.
         MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: record))
         return entry.warmed(at: record)
     }
@@ -119,27 +126,29 @@ final class Defragmentation {
 
 /// The progress of a pass through a queue: the sequence number of the last visited message in each of the queue's two
 /// lists.
-struct DefragmentationPlace {
+struct DefragmentationCursor {
     var sorted: UInt64 = 0
     var ready: UInt64 = 0
 }
 
 extension ClassicQueue {
-    /// Relocates the messages after `place`, as far as the budget allows; returns whether all have been visited.
-    func relocate(from place: inout DefragmentationPlace, budget: inout Int) -> Bool {
+    /// Relocates the messages after `cursor` and advances it. Each visited message costs one unit of `budget`. Returns
+    /// true if budget is left, which means that all messages have been visited.
+    func relocate(from cursor: inout DefragmentationCursor, budget: inout Int) -> Bool {
+        // Collect the sequences first, because `sorted` cannot be changed while it is being visited.
         var visitedSequences: [UInt64] = []
-        sorted.visit(after: place.sorted) { entry in
+        sorted.visit(after: cursor.sorted) { entry in
             guard budget > 0 else { return false }
             budget -= 1
-            place.sorted = entry.sequence
+            cursor.sorted = entry.sequence
             visitedSequences.append(entry.sequence)
             return true
         }
         for sequence in visitedSequences { _ = sorted.update(sequence, node.store.defragmentation.relocated) }
-        var index = ready.firstPlace(from: place.ready + 1) { $0.sequence }
+        var index = ready.firstPlace(from: cursor.ready + 1) { $0.sequence }
         while index < ready.count, budget > 0 {
             budget -= 1
-            place.ready = ready[index].sequence
+            cursor.ready = ready[index].sequence
             if let relocated = node.store.defragmentation.relocated(ready[index]) { ready[index] = relocated }
             index += 1
         }

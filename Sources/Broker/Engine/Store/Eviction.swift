@@ -15,13 +15,15 @@ final class Eviction {
 
     init(_ store: MessageStore) { self.store = store }
 
-    /// Evicts a limited number of ready messages; the queues take turns. Returns whether there is more to do.
+    /// Evicts a limited number of messages: first those that wait in outboxes, then ready ones, with the queues taking
+    /// turns. Returns whether there is more to do.
     func evictSome() -> Bool {
         let node: Node = store.node
         var budget = node.sliceLimit(Limits.evictedPerTick)
         let hasMore = node.rollForward.evict(&budget)
         let queues = node.topology.queues.slots
         guard !queues.isEmpty else { return hasMore }
+        // Each queue keeps its first messages in memory. Together they may use at most half of the eviction threshold.
         let warmBytesPerQueue = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
         for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
             nextQueue = nextQueue < queues.count ? nextQueue : 0
@@ -32,9 +34,9 @@ final class Eviction {
         return hasMore
     }
 
-    /// Evicts unacknowledged messages over several ticks, once every `Limits.evictionWindows` memory checks. This is
-    /// needed because many messages reach the disk only after their delivery, and so cannot be evicted when they are
-    /// sent.
+    /// Evicts unacknowledged messages over several ticks, once every `Limits.evictionWindows` memory checks. `number`
+    /// counts those checks. This is needed because many messages reach the disk only after their delivery, and so
+    /// cannot be evicted when they are sent.
     func evictUnacked(inMemoryCheck number: UInt64) {
         // Compare periods instead of testing for an exact multiple, because the caller skips a check while it counts
         // very many queues.
@@ -62,6 +64,7 @@ final class Eviction {
         guard location != .none else { return entry }
         guard location < store.journal.readable else { return nil }
         if entry.isChunked {
+            // Only the chunks of a large body are evicted. Its record stays, because it holds their locations.
             store.bodies.evictChunks(of: entry.record)
             return entry
         }

@@ -28,12 +28,14 @@ final class JournalSpace {
     /// start finds no damage.
     func foundDamage(through segment: UInt64?) { damagedThrough = segment }
 
-    /// Frees what it can after a start, once all messages are back in their queues.
+    /// Frees journal space after a start, once all messages are back in their queues. A damaged journal is compacted
+    /// whatever its size, so that the damaged segments can be removed.
     func reclaimAfterStart() {
         if damagedThrough == nil { reclaim() } else { compact(always: true) }
     }
 
-    /// Removes the oldest segments in which nothing is needed. Everything journaled so far must be durable first.
+    /// Removes the oldest segments in which nothing is needed, or else considers a compaction. Removal takes two calls:
+    /// one chooses the segments, and a later one removes them once everything journaled until then is durable.
     /// Otherwise a crash could lose the records that settled their messages.
     func reclaim() {
         guard store.journal.keepsBytes else { return }
@@ -43,6 +45,7 @@ final class JournalSpace {
             store.removeSegments(through: lastSegment)
             if let damagedThrough, lastSegment >= damagedThrough { self.damagedThrough = nil }
         }
+        // The segments may hold records of a commit that is not complete yet.
         guard store.openCommits == 0 else { return }
         guard let lastSegment = lastEmptySegment else { return compact() }
         // Until this node has joined its Raft groups, any segment may hold records of theirs.
@@ -60,8 +63,9 @@ final class JournalSpace {
         rewriteMetadata(through: lastSegment, topologyFloor: topologyFloor)
     }
 
-    /// Called when the oldest segment is needed only for the topology or a Raft group, and so blocks the removal of all
-    /// later segments. Rewrites that data if it is small compared with the whole journal.
+    /// Called when the segments up to `lastSegment` hold no messages, but the oldest is still needed for the topology
+    /// or a Raft group. Rewrites that data if it is small compared with the whole journal, so that the segments can be
+    /// removed. `topologyFloor` is the oldest segment that the topology needs.
     private func rewriteMetadata(through lastSegment: UInt64, topologyFloor: UInt64) {
         // A damaged journal counts as infinitely large, so that the rewrite always takes place.
         let journalBytes = damagedThrough == nil ? store.journal.byteCount : .max
@@ -77,7 +81,8 @@ final class JournalSpace {
         }
     }
 
-    /// The last segment up to which the journal has no unsettled message. The open segment does not count.
+    /// The last of the oldest consecutive segments that hold no unsettled message; nil if the very first one holds
+    /// some. The open segment never counts as empty.
     private var lastEmptySegment: UInt64? {
         store.journal.segmentSizes.prefix {
             $0.segment < store.journal.segment && store.segmentUse.count(in: $0.segment) == 0
@@ -104,13 +109,16 @@ final class JournalSpace {
         }
         // The disk alarm is blocking publishers, so even a little garbage is worth compacting.
         let metadataBytes = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
+        // Allow two segments of garbage, or a fraction of the messages if that is more.
         return messageBytes + metadataBytes + max(segmentBytes * 2, messageBytes / Limits.shortDiskPart)
     }
 
-    /// Begins a compaction pass if the journal is several times as large as needed, or if `always` is true.
+    /// Begins a compaction pass if the journal exceeds its `allowance` or is damaged, or if `always` is true. If a pass
+    /// is already running, only resumes it in case it is waiting for disk space.
     func compact(always: Bool = false) {
         pass?.tryAgain(in: node)
-        // Restored messages may not be in their queues yet, and would not be found.
+        // Do not begin during a commit or while the node is still starting. Messages may not be in their queues yet,
+        // and the pass would not find them.
         guard pass == nil, store.openCommits == 0, !node.storedGroups.isHeld, node.cluster?.recovered.isEmpty ?? true
         else { return }
         let journalBytes = store.journal.byteCount
@@ -121,7 +129,8 @@ final class JournalSpace {
         let endSegment = min(store.journal.segment, store.journal.readable.segment)
         let closedSegments = store.journal.segmentSizes.filter { $0.segment < endSegment }
         guard !closedSegments.isEmpty else { return }
-        let pass = CompactionPass(closedSegments, keptBytes: store.keptBytes, isWhole: always || damagedThrough != nil)
+        let pass = CompactionPass(
+            closedSegments, keptBytes: store.keptBytes, compactsAllSegments: always || damagedThrough != nil)
         self.pass = pass
         node.scheduleTask(.control { pass.proceed(in: $0) })
         node.wakeUnlessTicking()
@@ -130,17 +139,19 @@ final class JournalSpace {
     /// Whether the disk has room for copies of this many bytes. The old records are removed only afterwards.
     func mayCopy(_ byteCount: Int) -> Bool { byteCount < roomForCopies }
 
-    /// The disk space in bytes that compaction may use for copies; negative if the disk is nearly full. Computing it
-    /// visits every Raft group.
+    /// The disk space in bytes that compaction may use for copies; negative if the disk is nearly full. It is this
+    /// node's share of the free space, less one segment and what Raft snapshots in progress will still write. Computing
+    /// it visits every Raft group.
     var roomForCopies: Int {
         let configuration = node.configuration
         guard let freeBytes = configuration.storage.freeBytes else { return .max }
         return freeBytes / configuration.nodesOnDisk - configuration.segmentBytes - node.replicas.unwrittenBytes
     }
 
-    /// Whether the journal is small enough once all segments before this one are removed.
-    func isRoomEnough(before segment: UInt64) -> Bool {
-        let remainingBytes = store.journal.segmentSizes.reduce(0) { $0 + ($1.segment < segment ? 0 : $1.bytes) }
+    /// Whether the journal would be at most half its `allowance` if all segments before this one were removed.
+    func isSmallEnough(withoutSegmentsBefore segment: UInt64) -> Bool {
+        var remainingBytes = 0
+        for size in store.journal.segmentSizes where size.segment >= segment { remainingBytes += size.bytes }
         return remainingBytes <= allowance / 2
     }
 

@@ -35,12 +35,14 @@ final class LargeBodies {
         return lastID
     }
 
-    /// Journals a chunk and returns its location. It counts as needed until `forgetChunk`.
+    /// Journals chunk `index` of the body with id `body` from memory, and returns its location. The chunk counts as
+    /// needed until `forgetChunk`.
     func journalChunk(_ memory: RecordPosition, _ index: Int, byteCount: Int, of body: UInt64) -> JournalLocation {
         journalChunk(
             UnsafeRawBufferPointer(start: store.memory.bytes(of: memory), count: byteCount), index, of: body)
     }
 
+    /// Journals the bytes of a chunk, counts them as needed, and returns their location.
     func journalChunk(_ bytes: UnsafeRawBufferPointer, _ index: Int, of body: UInt64) -> JournalLocation {
         var writer = store.append(.chunk, byteCount: ChunkRecord.headerBytes + bytes.count)
         writer.write(body)
@@ -50,8 +52,9 @@ final class LargeBodies {
         return store.journal.location
     }
 
-    /// Journals the chunks that are not journaled yet, before the message that names them. Stops once `limit` bytes are
-    /// waiting to be written. Returns whether all chunks are journaled.
+    /// Journals those chunks of a message that are not journaled yet, and gives the body an id if it has none. Call
+    /// this before journaling the message itself. Stops once `limit` bytes are waiting to be written. Returns whether
+    /// all chunks are journaled.
     @discardableResult
     func journalChunks(
         of position: RecordPosition, _ shape: MessageRecord.Shape, pendingBytes limit: Int = .max
@@ -101,6 +104,7 @@ final class LargeBodies {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
         let chunk = MessageRecord.chunk(index, of: bytes, shape)
         if let memory = chunk.memory { return memory }
+        // If the chunk is already being read, wait for that read.
         if waiters[chunk.location] != nil {
             waiters[chunk.location]?.append(ready)
             return nil
@@ -117,6 +121,7 @@ final class LargeBodies {
             store.release(record)
             for ready in waiters.removeValue(forKey: chunk.location) ?? [] { ready(node) }
         }
+        // This is nil unless the read has completed synchronously.
         return MessageRecord.chunk(index, of: store.memory.bytes(of: record), shape).memory
     }
 
@@ -132,12 +137,14 @@ final class LargeBodies {
         return firstMissingIndex == nil
     }
 
+    /// Puts a chunk that has been read from disk into memory. Fails the store if the read failed or found another
+    /// record.
     private func storeFetchedChunk(
         _ fetch: JournalFetch, _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape
     ) {
         let bytes = store.memory.bytes(of: record)
         var chunk = MessageRecord.chunk(index, of: bytes, shape)
-        // Another read may have been faster, or the journal has moved the chunk.
+        // Ignore the result if another read was faster, or if compaction has moved the chunk in the meantime.
         guard chunk.memory == nil, chunk.location == fetch.pieces[0].location else { return }
         let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
         let id = MessageRecord.bodyID(of: bytes, shape)
@@ -204,8 +211,8 @@ final class LargeBodies {
         }
     }
 
-    /// Shares a body's chunks with another record, because others still use the old one. All chunks must be in memory.
-    /// The journal gets a second copy.
+    /// Lets a new record share the chunks of an old one that is still in use. All chunks must be in memory. Only the
+    /// memory is shared: the new body has no id or journal locations yet, so it is journaled separately.
     func shareChunks(of old: RecordPosition, with new: RecordPosition) {
         let source = store.memory.bytes(of: old)
         let target = store.memory.bytes(of: new)
@@ -221,7 +228,8 @@ final class LargeBodies {
 
     // MARK: Compaction
 
-    /// Copies a chunk if its body is still needed; returns how many bytes were written.
+    /// Copies a chunk's record to the journal's end if a message still refers to it at this location. Returns how many
+    /// bytes of the chunk were copied, which is 0 if it is obsolete.
     func rewriteChunk(_ record: JournalRecord) -> Int {
         guard let chunkRecord = ChunkRecord(record.payload), let position = records[chunkRecord.body] else { return 0 }
         let id = chunkRecord.body

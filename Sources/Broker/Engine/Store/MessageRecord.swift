@@ -156,6 +156,7 @@ enum MessageRecord {
         return (fields.publisher, fields.publish)
     }
 
+    /// Sets the publish whose confirm waits for the disk; see `publish(of:)`. A `publisher` of 0 means that none waits.
     @inline(__always)
     static func setPublish(_ number: UInt64, by publisher: UInt64, of record: UnsafeMutableRawPointer) {
         let fields = MemoryFields(location: location(of: record), publish: number, publisher: publisher)
@@ -167,7 +168,7 @@ enum MessageRecord {
     /// A part of a large body: where it is in memory, and where the journal holds it.
     struct Chunk: BitwiseCopyable {
         private static let nowhere = UInt64.max
-        private var place = Self.nowhere
+        private var rawMemory = Self.nowhere
         var location = JournalLocation.none
 
         init(memory: RecordPosition? = nil, location: JournalLocation = .none) {
@@ -177,8 +178,8 @@ enum MessageRecord {
 
         /// Nil while the chunk is only on disk.
         var memory: RecordPosition? {
-            get { place == Self.nowhere ? nil : RecordPosition(rawValue: place) }
-            set { place = newValue?.rawValue ?? Self.nowhere }
+            get { rawMemory == Self.nowhere ? nil : RecordPosition(rawValue: rawMemory) }
+            set { rawMemory = newValue?.rawValue ?? Self.nowhere }
         }
     }
 
@@ -192,17 +193,19 @@ enum MessageRecord {
     }
 
     static func chunk(_ index: Int, of record: UnsafeRawPointer, _ shape: Shape) -> Chunk {
-        record.loadUnaligned(fromByteOffset: place(of: index, shape), as: Chunk.self)
+        record.loadUnaligned(fromByteOffset: chunkOffset(of: index, shape), as: Chunk.self)
     }
 
     static func setChunk(_ index: Int, to chunk: Chunk, of record: UnsafeMutableRawPointer, _ shape: Shape) {
-        record.storeBytes(of: chunk, toByteOffset: place(of: index, shape), as: Chunk.self)
+        record.storeBytes(of: chunk, toByteOffset: chunkOffset(of: index, shape), as: Chunk.self)
     }
 
-    private static func place(of index: Int, _ shape: Shape) -> Int {
+    /// The offset within the record of a chunk's entry in the chunk table, which follows the body's id.
+    private static func chunkOffset(of index: Int, _ shape: Shape) -> Int {
         shape.bodyOffset + bodyIDBytes + index * MemoryLayout<Chunk>.stride
     }
 
+    /// The size in bytes of chunk `index` of a body. Only the last chunk can be smaller than `Limits.chunkBytes`.
     static func chunkBytes(_ index: Int, of bodyBytes: Int) -> Int {
         min(Limits.chunkBytes, bodyBytes - index * Limits.chunkBytes)
     }

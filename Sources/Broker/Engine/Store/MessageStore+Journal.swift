@@ -4,7 +4,8 @@ internal import WarrenJournal
 /// Writes the records of messages. `RecordKind` describes their fields.
 extension MessageStore {
     /// Journals a message that has just been put into some queues, in one record for all durable ones. `durable` is the
-    /// number of those queues. With `hasOwnExpiries`, the record has a separate expiry for each queue.
+    /// number of those queues, and `expiry` is on the node's clock. With `hasOwnExpiries`, the record has a separate
+    /// expiry for each queue. `PublishRecord` describes the layout.
     @inline(__always)
     func journal(
         _ record: RecordPosition, in queues: [Queue], durable: Int, expiry: UInt64, hasOwnExpiries: Bool = false
@@ -27,10 +28,12 @@ extension MessageStore {
         }
         writer.write(from: bytes + MessageRecord.memoryBytes, count: count)
         MessageRecord.setLocation(journal.location, of: bytes)
+        // The chunks of a large body have been counted separately.
         keep(durable, bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
     }
 
-    /// Journals a message that a mirror has received from its leader; returns the flags for its entry.
+    /// Journals a message that a mirror has received from its leader. Returns the `QueueEntry` flags that say where and
+    /// how it is journaled. A node without a disk only simulates the write, and returns no flags.
     func journal(mirrored record: RecordPosition, as name: MessageName, wallExpiry: UInt64) -> UInt32 {
         let shape = shape(of: record)
         guard journal.keepsBytes else {
@@ -43,8 +46,8 @@ extension MessageStore {
         return flags
     }
 
-    /// Journals a message that does not survive a restart, so that it can leave memory. Returns its new entry; nil if
-    /// this must be tried again later.
+    /// Journals a message that does not survive a restart, so that it can leave memory. Returns its new entry, or the
+    /// same entry if the message must stay in memory. Nil if this must be tried again later.
     func spill(_ entry: QueueEntry, of queue: Queue) -> QueueEntry? {
         // Spilling only frees memory, and must not fill the disk.
         guard !node.alarms.isDiskShort else { return nil }
@@ -105,6 +108,7 @@ extension MessageStore {
         return journal.location
     }
 
+    /// Journals that these messages have left their queues for good, as part of a multi-step commit if one is given.
     func journal(ends names: [MessageName], commit: UInt64?) {
         var writer = append(
             .settle, or: .transactionSettle, ofCommit: commit, byteCount: names.count * MessageName.byteCount)

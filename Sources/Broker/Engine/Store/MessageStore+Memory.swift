@@ -14,7 +14,8 @@ extension MessageStore {
         return record
     }
 
-    /// Puts a message from the leader into memory, without the chunks of a large body. Nil if the bytes are malformed.
+    /// Copies a message that a mirror has received from its leader into a new record. The chunks of a large body are
+    /// left empty. Nil if the bytes are malformed.
     func allocate(mirrored message: UnsafeRawBufferPointer) -> (RecordPosition, MessageRecord.Shape)? {
         guard message.count >= MessageRecord.fixedBytes, let start = message.baseAddress else { return nil }
         // The message has no in-memory fields. Pointing before it is safe, because `shape(of:)` never reads them.
@@ -73,7 +74,7 @@ extension MessageStore {
         return record
     }
 
-    /// Gives a new record the body of another one, which must be in memory as a whole.
+    /// Gives a new record the body of another one, whose whole body must be in memory. Chunks are shared, not copied.
     func copyBody(of old: RecordPosition, to new: RecordPosition) {
         let shape = shape(of: old)
         guard !shape.isChunked else { return bodies.shareChunks(of: old, with: new) }
@@ -103,6 +104,8 @@ extension MessageStore {
         return withGatheredBytes(bytes, shape, body)
     }
 
+    /// Joins a chunked message into a temporary record without chunks, and calls `body` with that record in the format
+    /// of the journal. Nil if a chunk is not in memory.
     private func withGatheredBytes<Result>(
         _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {

@@ -173,6 +173,8 @@ final class MessageStore {
         if !entry.isCold { release(entry.record) }
     }
 
+    /// Stops counting a journaled message as needed, and queues the record of its removal for the end of this tick or
+    /// commit step.
     @inline(never)
     private func noteEnd(_ entry: QueueEntry, _ queue: Queue) {
         unkeep(entry)
@@ -182,8 +184,8 @@ final class MessageStore {
         if currentCommit == nil { endedMessages.append(name) } else { endedInCommit.append(name) }
     }
 
-    /// Removes a message whose removal need not be journaled, or already has been. If its confirm is waiting for the
-    /// disk, the removal does not send that confirm early.
+    /// Removes a message whose removal need not be journaled, or already has been. Unlike `end`, it also unlinks the
+    /// record from its publish, so that a confirm which waits for the disk is not sent early.
     @inline(__always)
     func forget(_ entry: QueueEntry) {
         if entry.isJournaled { unkeep(entry) }
@@ -192,8 +194,8 @@ final class MessageStore {
         release(entry.record)
     }
 
-    /// Journals this tick's dead letters for other nodes. Then writes one record that lists the messages that have
-    /// ended.
+    /// Writes one record that lists the messages that have left their queues in this tick. Dead letters that wait in
+    /// outboxes are journaled first, so that they are in the same batch as their removal.
     func journalEnds() {
         node.rollForward.postDeadLetters()
         guard !endedMessages.isEmpty else { return }
@@ -209,8 +211,11 @@ final class MessageStore {
         // Write nothing while a cluster member still has recovered messages that are not back in their queues.
         guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
         // Leave out mirrored queues, because a mirror may take over and deliver more.
-        let queues = node.topology.queues.slots.compactMap { $0?.classic }.filter {
-            $0.queue.isDurable && $0.lastSequence > 0 && $0.queue.mirroring?.isMirrored != true
+        let classicQueues = node.topology.queues.slots.compactMap { $0?.classic }
+        let queues = classicQueues.filter { classic in
+            let isMirrored = classic.queue.mirroring?.isMirrored ?? false
+            let hasHadMessages = classic.lastSequence > 0
+            return classic.queue.isDurable && hasHadMessages && !isMirrored
         }
         guard !queues.isEmpty else { return }
         var writer = append(.stopped, byteCount: queues.count * MessageName.byteCount)
@@ -220,8 +225,8 @@ final class MessageStore {
         }
     }
 
-    /// Cancels the record that `journalStop` wrote at the last shutdown, because the next delivery would make it
-    /// incorrect.
+    /// Writes an empty `stopped` record, which cancels the one that `journalStop` wrote at the last shutdown. The next
+    /// delivery would make that record incorrect.
     func journalStart() {
         _ = append(.stopped, byteCount: 0)
         startEnd = journal.appended
@@ -236,6 +241,7 @@ final class MessageStore {
     /// Begins a commit that takes several steps, and returns its number. Recovery ignores its records unless
     /// `closeCommit` has followed. A single-step commit needs no number, because a batch is written atomically.
     func openCommit() -> UInt64 {
+        // The journal's position only grows, so the number is unique even across restarts.
         lastCommit = max(lastCommit + 1, journal.appended.rawValue)
         openCommits += 1
         return lastCommit
@@ -262,7 +268,7 @@ final class MessageStore {
 
     // MARK: Waiting for the disk
 
-    /// Lets an event happen once everything journaled so far is durable.
+    /// Carries out an event once everything journaled so far is durable, which may be at once.
     func whenDurable(_ event: DurabilityWaiter.Event) {
         guard journal.appended > journal.durable else { return event.carryOut(in: node) }
         openRun = nil
@@ -277,6 +283,7 @@ final class MessageStore {
         } else {
             let run = ConfirmRun(number, of: channel)
             whenDurable(.confirms(run))
+            // Later publishes may join this run only while its records are not being written yet.
             if journal.appended > journal.written { openRun = run }
         }
     }
@@ -297,6 +304,7 @@ final class MessageStore {
         notifyIfAllWritten()
     }
 
+    /// Calls the callback of `whenAllWritten`, if there is one and the journal has nothing left to write.
     private func notifyIfAllWritten() {
         // Flush here during shutdown, because there are no more ticks to do it, and a late read may still add records.
         if node.isShuttingDown { flush() }
@@ -307,11 +315,13 @@ final class MessageStore {
 
     // MARK: Writing and reading
 
-    /// Writes the next batch: at once if an event waits for it, otherwise after a moment, to gather more.
+    /// Writes the next batch. If nothing waits for it, the write is delayed by a timer so that more records can join
+    /// it. There is no delay during a shutdown or on a node without a disk.
     func flush() {
         journalEnds()
         guard journal.hasUnwritten else { return }
-        if isFlushDue || !waiters.isEmpty || !journal.keepsBytes || node.isShuttingDown { return write() }
+        let mustWriteNow = isFlushDue || !waiters.isEmpty || !journal.keepsBytes || node.isShuttingDown
+        if mustWriteNow { return write() }
         guard !isFlushTimerSet else { return }
         isFlushTimerSet = true
         node.timers.insert(Timer(deadline: node.now.advanced(milliseconds: Limits.flushMilliseconds), target: .flush))
@@ -322,9 +332,11 @@ final class MessageStore {
         isFlushDue = true
     }
 
+    /// Hands the next batch to the storage, if the journal has one ready.
     private func write() {
         isFlushDue = false
         guard let (storage, batch) = journal.beginFlush() else { return }
+        // The records of the open run of confirms are in this batch, so later publishes must start a new run.
         if let lastWaiter = waiters.last, lastWaiter.position <= journal.written { openRun = nil }
         // Retain the node until the write completes. A weak reference would slow down all reference counting on the
         // node.

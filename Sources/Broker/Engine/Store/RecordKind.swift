@@ -121,6 +121,7 @@ struct PublishRecord {
         self.nameTable = nameTable
     }
 
+    /// Writes the fixed fields. `names` is the number of queues, combined with the `ownExpiries` flag if that applies.
     @inline(__always)
     static func writeHeader(to writer: inout ByteWriter, wallExpiry: UInt64, names: Int, messageBytes: Int) {
         writer.write(wallExpiry)
@@ -139,6 +140,7 @@ struct PublishRecord {
         }
     }
 
+    /// The queue and sequence of the message in the record's queue at `index`, without the obsolete `deliveredBit`.
     func name(_ index: Int) -> MessageName {
         var row = ByteReader(nameTable, at: index * nameBytes)
         // `init` has checked that all names are there.
@@ -148,13 +150,16 @@ struct PublishRecord {
 
     /// When the message expires in one of the queues: nanoseconds since 1970, or `QueueEntry.never`.
     func expiry(_ index: Int) -> UInt64 {
-        guard nameBytes > MessageName.byteCount else { return wallExpiry }
+        let hasOwnExpiries = nameBytes > MessageName.byteCount
+        guard hasOwnExpiries else { return wallExpiry }
         return nameTable.dropFirst(index * nameBytes + MessageName.byteCount).firstNumber ?? wallExpiry
     }
 
-    /// The id of the body, if the body is in chunks.
+    /// The id of the body. It is meaningful only if `shape.isChunked`, because otherwise these are the body's first
+    /// bytes.
     var bodyID: UInt64? { message.dropFirst(shape.bodyOffset - MessageRecord.memoryBytes).firstNumber }
 
+    /// Whether the record holds the message with this queue and sequence.
     func names(_ name: MessageName) -> Bool { (0..<nameCount).contains { self.name($0) == name } }
 }
 

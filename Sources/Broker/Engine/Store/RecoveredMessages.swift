@@ -14,12 +14,13 @@ final class RecoveredMessages {
     /// Entries whose records came out of order.
     private var outOfOrderEntries: [UInt64: QueueEntry] = [:]
     /// The sequence numbers of settled messages that are not in `entries`. Later records for them are ignored.
-    private var endedBefore: Set<UInt64> = []
+    private var endedOutsideRing: Set<UInt64> = []
     /// The purged ranges of sequences. A later record with a sequence in one of them is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
     /// The highest arrival in any purged range. It is not always from the last range, because a later purge may cover
     /// older messages that were requeued.
     private var endedUpTo: UInt64 = 0
+    /// The highest arrival number (see `QueueEntry.arrival`) in any record of this queue so far.
     private(set) var lastArrival: UInt64 = 0
     /// The messages up to this arrival number may have been delivered. Unless the node was shut down cleanly, that is
     /// all of them.
@@ -29,7 +30,8 @@ final class RecoveredMessages {
     /// advances `lastArrival`.
     func expects(_ sequence: UInt64) -> Bool {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
-        return place(of: sequence) == nil && outOfOrderEntries[sequence] == nil && !endedBefore.contains(sequence)
+        return ringIndex(of: sequence) == nil && outOfOrderEntries[sequence] == nil
+            && !endedOutsideRing.contains(sequence)
             && !isInEndedRange(sequence)
     }
 
@@ -38,6 +40,7 @@ final class RecoveredMessages {
         return endedRanges.contains { $0.contains(sequence) }
     }
 
+    /// Adds an entry to the ring if it arrived after all entries there, and otherwise to `outOfOrderEntries`.
     func add(_ entry: QueueEntry) {
         if !entries.isEmpty, entries[entries.count - 1].arrival >= entry.arrival {
             outOfOrderEntries[entry.sequence] = entry
@@ -49,18 +52,18 @@ final class RecoveredMessages {
     /// Marks a message as settled. Returns its entry, or nil if the message is unknown or was already settled.
     func end(_ sequence: UInt64) -> QueueEntry? {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
-        if let place = place(of: sequence) {
-            searchHint = place + 1
-            let entry = entries[place]
+        if let index = ringIndex(of: sequence) {
+            searchHint = index + 1
+            let entry = entries[index]
             guard entry.flags & Self.ended == 0 else { return nil }
-            entries[place].flags |= Self.ended
+            entries[index].flags |= Self.ended
             return entry
         }
         if let entry = outOfOrderEntries.removeValue(forKey: sequence) {
-            endedBefore.insert(sequence)
+            endedOutsideRing.insert(sequence)
             return entry
         }
-        endedBefore.insert(sequence)
+        endedOutsideRing.insert(sequence)
         return nil
     }
 
@@ -72,16 +75,17 @@ final class RecoveredMessages {
         endedUpTo = max(endedUpTo, endArrival)
         // order-free: the result is sorted below.
         var sequences = outOfOrderEntries.keys.filter(range.contains)
-        var place = firstPlace(from: range.lowerBound)
-        while place < entries.count, entries[place].arrival <= endArrival {
-            let entry = entries[place]
+        var index = firstRingIndex(from: range.lowerBound)
+        while index < entries.count, entries[index].arrival <= endArrival {
+            let entry = entries[index]
             if entry.flags & Self.ended == 0, range.contains(entry.sequence) { sequences.append(entry.sequence) }
-            place += 1
+            index += 1
         }
         return sequences.sorted().compactMap { end($0) }
     }
 
-    /// Takes out the messages that have not ended, by ascending arrival.
+    /// Removes all entries, and calls `visit` for those that have not ended. The ring and the out-of-order entries are
+    /// merged, so that the calls are in order of arrival.
     func removeRemaining(_ visit: (QueueEntry) -> Void) {
         let sortedEntries = outOfOrderEntries.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }
         var sortedOutOfOrder = sortedEntries[...]
@@ -98,14 +102,16 @@ final class RecoveredMessages {
         for outOfOrderEntry in sortedOutOfOrder { visit(outOfOrderEntry) }
     }
 
-    private func place(of sequence: UInt64) -> Int? {
+    /// The index in `entries` of the message with this sequence number, whether or not it has ended; nil if it is not
+    /// there.
+    private func ringIndex(of sequence: UInt64) -> Int? {
         if searchHint < entries.count, entries[searchHint].sequence == sequence { return searchHint }
-        let place = firstPlace(from: sequence)
-        return place < entries.count && entries[place].sequence == sequence ? place : nil
+        let index = firstRingIndex(from: sequence)
+        return index < entries.count && entries[index].sequence == sequence ? index : nil
     }
 
     /// The index of the first entry that arrived no earlier than the message with this sequence number.
-    private func firstPlace(from sequence: UInt64) -> Int {
+    private func firstRingIndex(from sequence: UInt64) -> Int {
         entries.firstPlace(from: QueueEntry.arrival(of: sequence)) { $0.arrival }
     }
 }

@@ -49,11 +49,14 @@ private final class Recovery {
         store = node.store
     }
 
+    /// Replays all records, continues the journal after them, and then restores the Raft groups, outboxes and queues.
+    /// See `Node.recover` for the parameters and errors.
     func run(
         salvages: Bool, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
     ) throws(StorageError) -> RecoverySummary {
         node.storedGroups.isHeld = true
         let journal = try read(apply)
+        // Drop the extra references that kept large bodies alive while the journal was being read.
         for record in chunked { store.release(record) }
         guard unreadableChanges == 0 || salvages else {
             throw StorageError(
@@ -88,7 +91,8 @@ private final class Recovery {
         if !cleanStopMarks.isEmpty { store.journalStart() }
         // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
         // it may have been lost.
-        if journal.damage.isEmpty { for name in cleanStopMarks { messages[name.queue]?.deliveredUpTo = name.sequence } }
+        guard journal.damage.isEmpty else { return }
+        for mark in cleanStopMarks { messages[mark.queue]?.deliveredUpTo = mark.sequence }
     }
 
     // MARK: Records
@@ -100,6 +104,8 @@ private final class Recovery {
         return newMessages
     }
 
+    /// Replays one journal record. The records of a multi-step commit are set aside until its `committed` record
+    /// follows.
     private func apply(_ record: JournalRecord) {
         guard let kind = RecordKind(rawValue: record.kind) else {
             summary.unreadable += 1
@@ -122,6 +128,8 @@ private final class Recovery {
         }
     }
 
+    /// Replays a record that takes effect now. Each `apply…` function returns false if its payload is malformed, and
+    /// the record is then counted as unreadable.
     private func apply(
         _ kind: RecordKind, _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) {
@@ -142,7 +150,9 @@ private final class Recovery {
         if !isReadable { summary.unreadable += 1 }
     }
 
-    /// Restores a message without its body, which is read from disk when it is needed.
+    /// Restores a message in each of its queues, without its body, which is read from disk when it is needed. A small
+    /// message becomes a cold entry. A chunked one gets a record in memory that its queues share. Returns false if the
+    /// record is malformed.
     private func applyPublish(
         _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) -> Bool {
@@ -158,6 +168,7 @@ private final class Recovery {
             let flags = QueueEntry.persistent
             let entry: QueueEntry
             if publish.shape.isChunked {
+                // The first queue allocates the record, and each further queue adds a reference to it.
                 if let record { store.memory.retain(record) }
                 guard let sharedRecord = record ?? allocate(chunked: publish, at: location) else { return false }
                 record = sharedRecord
@@ -181,17 +192,20 @@ private final class Recovery {
     ) -> RecordPosition? {
         guard let id = publish.bodyID, id != 0 else { return nil }
         let existingRecord = store.bodies[id]
+        // Compaction may have journaled the same message a second time.
         if let existingRecord, isCopy(publish, of: existingRecord) {
             store.memory.retain(existingRecord)
             return existingRecord
         }
         let record = copyWithoutChunks(publish, at: location)
         store.bodies[id] = record
+        // `chunked` holds a reference of its own until the whole journal has been read.
         store.memory.retain(record)
         chunked.append(record)
         // A different message already has this body, so this one is its dead letter and takes over the chunks. The
         // original ends in the same batch.
         if let existingRecord { store.bodies.moveChunks(from: existingRecord, to: record) }
+        // Attach the chunks whose records came before the message's.
         for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
             _ = setChunkLocation(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
         }
@@ -223,7 +237,8 @@ private final class Recovery {
             .elementsEqual(publish.message)
     }
 
-    /// Notes a chunk's location. A later copy, made by a compaction, replaces an earlier one.
+    /// Notes a chunk's location in its message, or in `chunks` if the message has not been read yet. A later copy, made
+    /// by a compaction, replaces an earlier one. Returns false if the record is malformed.
     private func applyChunk(
         _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) -> Bool {
@@ -236,6 +251,8 @@ private final class Recovery {
         return setChunkLocation(location, byteCount: chunk.bytes.count, ofChunk: chunk.index, of: record)
     }
 
+    /// Points a message's chunk to a journal location, which is counted as needed instead of any earlier one. Returns
+    /// false if the index or the size does not fit the message's body.
     private func setChunkLocation(
         _ location: JournalLocation, byteCount: Int, ofChunk index: UInt64, of record: RecordPosition
     ) -> Bool {
@@ -252,6 +269,7 @@ private final class Recovery {
         return true
     }
 
+    /// Reads a `stopped` record, which replaces any earlier one. Returns false if it is malformed.
     private func applyStop(_ payload: UnsafeRawBufferPointer) -> Bool {
         cleanStopMarks = stride(from: 0, to: payload.count, by: MessageName.byteCount).compactMap {
             var reader = ByteReader(payload, at: $0)
@@ -260,6 +278,7 @@ private final class Recovery {
         return cleanStopMarks.count * MessageName.byteCount == payload.count
     }
 
+    /// Ends the messages that a `settle` record lists. Returns false if it is malformed.
     private func applySettle(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count % MessageName.byteCount == 0 else { return false }
         var reader = ByteReader(payload)
@@ -274,6 +293,7 @@ private final class Recovery {
         if let entry = messages(of: name.queue).end(name.sequence) { store.forget(entry) }
     }
 
+    /// Ends the purged messages in the ranges of a `settleRange` record. Returns false if it is malformed.
     private func applyRanges(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count % RecordKind.rangeBytes == 0 else { return false }
         var reader = ByteReader(payload)
@@ -281,18 +301,20 @@ private final class Recovery {
             guard let queue = reader.uint64(), let first = reader.uint64(), let last = reader.uint64(), first <= last,
                 last.isPlausibleID, queue.isPlausibleID
             else { return false }
-            // Ends only messages that are known: the range's record was written after theirs.
             for entry in messages(of: queue).end(first...last) { store.forget(entry) }
         }
         return true
     }
 
+    /// Discards everything recovered so far for the queue that a `begunAnew` record names. Returns false if the record
+    /// is malformed.
     private func applyBeginning(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard let queue = payload.firstNumber, queue.isPlausibleID else { return false }
         messages.removeValue(forKey: queue)?.removeRemaining { store.forget($0) }
         return true
     }
 
+    /// Replays a change of a single node's topology. Returns false if it cannot be decoded.
     private func applyTopology(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard let (index, change) = try? TopologyRecord.decode(payload), index.isPlausibleID else {
             unreadableChanges += 1
@@ -310,7 +332,8 @@ private final class Recovery {
 
     // MARK: After the last record
 
-    /// Puts the messages into their queues. Messages without a queue are discarded.
+    /// Completes the recovery of a single node: applies the policies, starts the quorum queues, and puts the messages
+    /// into their queues. Messages without a queue are discarded.
     private func restoreQueues() {
         node.policyRollout.finish(in: node)
         node.joinQuorumQueues()
@@ -349,6 +372,8 @@ private final class Recovery {
             // Treat the metadata as lost if the journal is damaged. The damaged part may hold a vote, and without it
             // the member could vote twice in a term (Raft figure 2).
             if node.storedGroups.isSalvaged { throw GroupUnreadable("a part of it may be gone") }
+            // The journal is intact now, but an earlier start may have found damage and not yet marked the members of
+            // the other groups as lost.
             node.storedGroups.isSalvaged = stored.areOthersLost
             try cluster.metadata.restart(stored)
         } catch {
@@ -363,7 +388,8 @@ extension MessageStore {
     func restore(
         _ messages: RecoveredMessages, to queue: Queue?
     ) -> (restored: Int, discarded: Int, unreadable: Int) {
-        let stored = queue?.isDurable == true ? queue?.storedOrNew() : nil
+        let isDurable = queue?.isDurable ?? false
+        let stored = isDurable ? queue?.storedOrNew() : nil
         var restored = 0
         var discarded = 0
         var unreadable = 0

@@ -20,17 +20,19 @@ struct SegmentUse {
         firstSegment = segment
     }
 
-    /// Subtracts one from a segment, given the low bits of its number.
+    /// Subtracts one from a segment's count. `segment` holds only the low bits of the segment's number, because a
+    /// `QueueEntry` has no room for more.
     @inline(__always)
     mutating func remove(from segment: UInt32) {
+        // The distance from `firstSegment` fits into those bits, so a wrapping subtraction of the low bits yields it.
         let lowBitsMask = UInt32.max >> QueueEntry.segmentShift
-        let place = Int((segment &- UInt32(truncatingIfNeeded: firstSegment)) & lowBitsMask)
-        if place < counts.count { counts[place] -= 1 }
+        let index = Int((segment &- UInt32(truncatingIfNeeded: firstSegment)) & lowBitsMask)
+        if index < counts.count { counts[index] -= 1 }
     }
 
     func count(in segment: UInt64) -> Int {
-        segment >= firstSegment && segment - firstSegment < UInt64(counts.count)
-            ? counts[Int(segment - firstSegment)] : 0
+        guard segment >= firstSegment, segment - firstSegment < UInt64(counts.count) else { return 0 }
+        return counts[Int(segment - firstSegment)]
     }
 
     /// Forgets all segments through `last`.

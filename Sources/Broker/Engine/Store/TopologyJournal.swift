@@ -30,7 +30,8 @@ final class TopologyJournal {
     var isDurable: Bool { written <= store.journal.durable }
     var isRewriting: Bool { rewrite != nil }
 
-    /// Called after recovery, with the journal's first segment.
+    /// Called after recovery, with the journal's first segment. Any recovered segment may hold topology records, so all
+    /// of them are needed until the next rewrite.
     func recovered(from segment: UInt64) { floor = segment }
 
     func journal(_ change: TopologyChange, index: UInt64) {
@@ -40,8 +41,9 @@ final class TopologyJournal {
         write(change, index: index)
     }
 
-    /// Journals the deletion of each exchange in `VirtualHost.deletedExchanges`, and returns whether there were any.
-    /// This matters for auto-delete exchanges that lost their last binding, because a replay might not delete them.
+    /// Journals the deletion of each exchange in `VirtualHost.deletedExchanges`, empties those lists, and returns
+    /// whether anything was journaled. An auto-delete exchange that lost its last binding needs such a record, because
+    /// a replay of the journal might not delete it.
     func journalDeletedExchanges() -> Bool {
         var didJournal = false
         // order-free: a change affects only one vhost.
@@ -49,6 +51,7 @@ final class TopologyJournal {
             let deletedNames = host.deletedExchanges
             host.deletedExchanges = []
             guard store.journal.keepsBytes else { continue }
+            // Skip exchanges that have been declared again since.
             for name in deletedNames where host.exchanges[name] == nil {
                 let change = TopologyChange.deleteExchange(virtualHost: host.name, name: name, ifUnused: false)
                 journal(change, index: store.node.topology.index)
@@ -62,11 +65,13 @@ final class TopologyJournal {
     func beginRewrite() {
         guard rewrite == nil else { return }
         rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
-        store.node.scheduleTask(.control { [self] in continueRewrite(atMost: $0.sliceLimit(Limits.listedPerSlice)) })
+        store.node.scheduleTask(
+            .control { [self] node in continueRewrite(atMost: node.sliceLimit(Limits.listedPerSlice)) })
         store.node.wakeUnlessTicking()
     }
 
-    /// Journals the next changes; returns whether those were the last.
+    /// Journals up to `count` more changes of the rewrite. Returns true if the rewrite is complete, or if none is in
+    /// progress.
     @discardableResult
     private func continueRewrite(atMost count: Int) -> Bool {
         guard var progress = rewrite.take() else { return true }
@@ -76,6 +81,7 @@ final class TopologyJournal {
             rewrite = progress
             return false
         }
+        // The whole topology has been written again, so it no longer needs the segments before the rewrite.
         floor = progress.floor
         byteCount = progress.bytes
         return true

@@ -12,6 +12,8 @@ enum TopologyRecord {
         case unbind, setPolicy, clearPolicy, setSetting, clearSetting, importing
     }
 
+    /// The bytes of the record for a change and its index. The first name in every record is the vhost's, which is
+    /// empty if the change has no vhost.
     static func encode(_ change: TopologyChange, index: UInt64) -> [UInt8] {
         var writer = WireWriter()
         writer.write(index)
@@ -63,6 +65,7 @@ enum TopologyRecord {
         return Array(writer.bytes)
     }
 
+    /// Writes the kind of destination (0 for a queue, 1 for an exchange), its name, the routing key and the arguments.
     private static func write(_ binding: Binding, to writer: inout WireWriter) {
         switch binding.destination {
         case .queue(let name):
@@ -101,6 +104,7 @@ enum TopologyRecord {
         case .declareQueue:
             let name = try reader.readShortString()
             let isAutoDelete = try reader.readUInt8() != 0
+            // The record has no flag for durability, because only durable queues are journaled.
             let settings = QueueDefinition(
                 isDurable: true, isAutoDelete: isAutoDelete, arguments: try reader.readTable())
             return (index, .declareQueue(virtualHost: host, name: name, settings: settings))

@@ -1,15 +1,15 @@
-/// Objects in the order of insertion, each removed in constant time. An object stores its place; a removed object
-/// leaves a gap, and the gaps are closed when they outnumber the objects.
+/// A list of objects in the order of insertion, from which any object can be removed in constant time. Each object
+/// stores its own index. A removed object leaves a gap, and the gaps are closed when they outnumber the objects.
 struct SlotList<Element: AnyObject> {
     /// The objects with the gaps between them.
     private(set) var slots: [Element?] = []
     private(set) var count = 0
     private let position: ReferenceWritableKeyPath<Element, Int>
     /// The number of gaps that is always tolerated, however few objects there are.
-    private static var gapsKept: Int { 64 }
+    private static var toleratedGaps: Int { 64 }
 
-    /// Makes an empty list. The objects store their places at `position`; an object may be in several lists, with a
-    /// place for each.
+    /// Makes an empty list. `position` is the property in which each object stores its index. An object may be in
+    /// several lists if it has such a property for each.
     init(_ position: ReferenceWritableKeyPath<Element, Int>) { self.position = position }
 
     var isEmpty: Bool { count == 0 }
@@ -26,14 +26,15 @@ struct SlotList<Element: AnyObject> {
 
     /// Removes an object. Does nothing if it is not in the list.
     mutating func remove(_ element: Element) {
-        let place = element[keyPath: position]
-        guard slots.indices.contains(place), slots[place] === element else { return }
-        slots[place] = nil
+        let index = element[keyPath: position]
+        guard slots.indices.contains(index), slots[index] === element else { return }
+        slots[index] = nil
         count -= 1
         let gapCount = slots.count - count
-        guard gapCount > max(Self.gapsKept, count) else { return }
+        guard gapCount > max(Self.toleratedGaps, count) else { return }
+        // Close the gaps, and give each object its new index.
         slots.removeAll { $0 == nil }
-        for (place, element) in slots.enumerated() { element?[keyPath: position] = place }
+        for (index, element) in slots.enumerated() { element?[keyPath: position] = index }
     }
 
     mutating func removeAll() {

@@ -29,13 +29,13 @@ struct ArgumentReader {
 
     func boolean(_ name: String) throws(ProtocolException) -> Bool? {
         guard let value = arguments[name] else { return nil }
-        guard case .boolean(let isSet) = value else { throw unacceptable(value, name) }
+        guard case .boolean(let isSet) = value else { throw wrongTypeError(value, name) }
         return isSet
     }
 
     func text(_ name: String) throws(ProtocolException) -> String? {
         guard let value = arguments[name] else { return nil }
-        guard case .bytes(let text) = value else { throw unacceptable(value, name) }
+        guard case .bytes(let text) = value else { throw wrongTypeError(value, name) }
         return String(decoding: text, as: UTF8.self)
     }
 
@@ -43,18 +43,19 @@ struct ArgumentReader {
     func refuse(_ names: [String], isQuorum: Bool) throws(ProtocolException) {
         guard let name = names.first(where: { arguments[$0] != nil }) else { return }
         let type = isQuorum ? "rabbit_quorum_queue" : "rabbit_classic_queue"
-        throw ProtocolException(.preconditionFailed, "\(subject(name)) of queue type \(type)")
+        throw ProtocolException(.preconditionFailed, "\(errorPrefix(name)) of queue type \(type)")
     }
 
-    func invalid(_ name: String, _ why: String) -> ProtocolException {
-        ProtocolException(.preconditionFailed, "\(subject(name)): \(why)")
+    /// The error for an argument with an invalid value. `reason` is the Erlang term that RabbitMQ would print.
+    func invalid(_ name: String, _ reason: String) -> ProtocolException {
+        ProtocolException(.preconditionFailed, "\(errorPrefix(name)): \(reason)")
     }
 
-    private func unacceptable(_ value: FieldValue, _ name: String) -> ProtocolException {
+    private func wrongTypeError(_ value: FieldValue, _ name: String) -> ProtocolException {
         invalid(name, "{unacceptable_type,\(value.erlangType)}")
     }
 
-    private func subject(_ name: String) -> String {
+    private func errorPrefix(_ name: String) -> String {
         "invalid arg '\(name)' for queue '\(queue)' in vhost '\(virtualHost)'"
     }
 }

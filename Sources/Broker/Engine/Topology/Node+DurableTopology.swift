@@ -2,31 +2,33 @@ internal import WarrenJournal
 
 /// The part of the topology that survives a restart.
 extension Node {
-    /// Whether a change affects durable objects and must be journaled. Call it before the change is applied.
+    /// Whether a change affects durable objects and must be journaled. Declaring an object that exists, or deleting one
+    /// that does not, needs no record. So call this before the change is applied.
     func needsJournaling(_ change: TopologyChange) -> Bool {
         guard store.journal.keepsBytes else { return false }
         func host(_ name: String) -> VirtualHost? { topology.virtualHosts[name] }
-        func isDurable(_ binding: Binding, of exchange: String, in name: String) -> Bool {
-            guard let host = host(name), host.exchanges[exchange]?.settings.isDurable == true else { return false }
+        func isDurable(_ binding: Binding, of exchange: String, in vhost: String) -> Bool {
+            guard let host = host(vhost), host.exchanges[exchange]?.settings.isDurable == true else { return false }
             return self.isDurable(binding.destination, in: host)
         }
         switch change {
         case .declareVirtualHost(let name): return host(name) == nil
         case .deleteVirtualHost(let name): return host(name) != nil
-        case .declareExchange(let name, let exchange, let settings):
-            return settings.isDurable && host(name)?.exchanges[exchange] == nil
-        case .deleteExchange(let name, let exchange, _):
-            return host(name)?.exchanges[exchange]?.settings.isDurable == true
-        case .declareQueue(let name, let queue, let settings):
-            return settings.isDurable && settings.exclusiveOwner == nil && host(name)?.queuesByName[queue] == nil
-        case .deleteQueue(let name, let queue, _): return host(name)?.queuesByName[queue]?.isDurable == true
-        case .bind(let name, let exchange, let binding):
-            return isDurable(binding, of: exchange, in: name) && host(name)?.exchanges[exchange]?.has(binding) == false
-        case .unbind(let name, let exchange, let binding): return isDurable(binding, of: exchange, in: name)
-        case .setPolicy(let name, let policy):
-            guard let host = host(name) else { return false }
+        case .declareExchange(let vhost, let exchange, let settings):
+            return settings.isDurable && host(vhost)?.exchanges[exchange] == nil
+        case .deleteExchange(let vhost, let exchange, _):
+            return host(vhost)?.exchanges[exchange]?.settings.isDurable == true
+        case .declareQueue(let vhost, let queue, let settings):
+            return settings.isDurable && settings.exclusiveOwner == nil && host(vhost)?.queuesByName[queue] == nil
+        case .deleteQueue(let vhost, let queue, _): return host(vhost)?.queuesByName[queue]?.isDurable == true
+        case .bind(let vhost, let exchange, let binding):
+            guard isDurable(binding, of: exchange, in: vhost) else { return false }
+            return host(vhost)?.exchanges[exchange]?.has(binding) == false
+        case .unbind(let vhost, let exchange, let binding): return isDurable(binding, of: exchange, in: vhost)
+        case .setPolicy(let vhost, let policy):
+            guard let host = host(vhost) else { return false }
             return host.policies[policy.name] != policy
-        case .clearPolicy(let name, let policy): return host(name)?.policies[policy] != nil
+        case .clearPolicy(let vhost, let policy): return host(vhost)?.policies[policy] != nil
         case .setSetting, .clearSetting: return true
         case .importing: return false
         }
@@ -35,6 +37,7 @@ extension Node {
     /// The changes that recreate the durable topology, in an order in which they can be applied.
     var durableTopology: [IndexedChange] {
         var changes = settingChanges(of: nil)
+        // A replay starts with the vhost "/", so its deletion must be recorded.
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
         for host in topology.sortedVirtualHosts {
             changes += changesToRecreateDurableObjects(of: host)
@@ -56,6 +59,7 @@ extension Node {
                 virtualHost: host.name, name: exchange.name, settings: exchange.settings)
             changes.append((topology.index, declaration))
         }
+        // A queue's id is the index of its declaration, so each queue is declared under its original index.
         for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where queue.isDurable {
             changes.append(
                 (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))

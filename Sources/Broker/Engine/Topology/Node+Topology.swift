@@ -41,7 +41,9 @@ extension Node {
         }
     }
 
+    /// Sets a policy in a vhost and, if that changes anything, starts to apply the policies to all queues again.
     private func setPolicy(_ policy: Policy, in host: String) throws(ProtocolException) -> NodeAnswer {
+        // Exchanges look up their policies later, on demand. Give them a way to log a pattern that cannot be evaluated.
         try virtualHost(host).policies.reportDoubt = { [configuration] exchange, cause in
             let object = "exchange '\(exchange)' in vhost '\(host)'"
             configuration.report(.policyInDoubt(object, cause: cause), configuration.name)
@@ -70,6 +72,8 @@ extension Node {
         return .done
     }
 
+    /// Schedules a task that deletes the queues of a vhost, a limited number in each tick. The task returns true when
+    /// none is left.
     private func deleteQueuesInSlices(of host: VirtualHost) {
         var names = host.queuesByName.sortedNames
         scheduleTask(
@@ -96,32 +100,36 @@ extension Node {
         return .done
     }
 
+    /// Throws if an exchange is declared again with different settings.
     private func checkEquivalent(
         _ exchange: Exchange, _ settings: ExchangeDefinition, _ host: VirtualHost
     ) throws(ProtocolException) {
-        func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
+        func mismatch(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
             .inequivalent(
                 argument, "exchange", exchange.name, host.name, received: "'\(received)'", current: "'\(current)'")
         }
         let current = exchange.settings
-        if settings.kind != current.kind { throw differs("type", settings.kind.rawValue, current.kind.rawValue) }
-        for (argument, received, known) in [
+        if settings.kind != current.kind { throw mismatch("type", settings.kind.rawValue, current.kind.rawValue) }
+        let flags: [(name: String, received: Bool, current: Bool)] = [
             ("durable", settings.isDurable, current.isDurable),
             ("auto_delete", settings.isAutoDelete, current.isAutoDelete),
             ("internal", settings.isInternal, current.isInternal),
-        ] where received != known {
-            throw differs(argument, "\(received)", "\(known)")
+        ]
+        for flag in flags where flag.received != flag.current {
+            throw mismatch(flag.name, "\(flag.received)", "\(flag.current)")
         }
-        try checkEquivalent(
-            ExchangeArguments.compared, "exchange", exchange.name, host, settings.arguments, current.arguments)
+        try checkEquivalentArguments(
+            ExchangeArguments.compared, of: "exchange", named: exchange.name, in: host, received: settings.arguments,
+            current: current.arguments)
     }
 
-    /// Compares optional arguments as RabbitMQ does (`rabbit_misc:assert_args_equivalence`).
-    private func checkEquivalent(
-        _ names: [String], _ kind: String, _ name: String, _ host: VirtualHost, _ received: FieldTable,
-        _ current: FieldTable
+    /// Throws if one of the named arguments differs between a redeclaration and the existing object, as RabbitMQ does
+    /// (`rabbit_misc:assert_args_equivalence`). `kind` is "queue" or "exchange", for the error message.
+    private func checkEquivalentArguments(
+        _ argumentNames: [String], of kind: String, named name: String, in host: VirtualHost, received: FieldTable,
+        current: FieldTable
     ) throws(ProtocolException) {
-        for argument in names {
+        for argument in argumentNames {
             let new = received[argument]
             let old = current[argument]
             let texts: (received: String, current: String)
@@ -153,11 +161,13 @@ extension Node {
         return .done
     }
 
+    /// Creates a queue, or checks that the existing queue of that name has the same settings.
     private func declareQueue(
         in host: VirtualHost, _ name: String, _ settings: QueueDefinition
     ) throws(ProtocolException) -> NodeAnswer {
         if let existingQueue = host.queuesByName[name] {
             try checkEquivalent(existingQueue, settings)
+            // A redeclaration counts as a use, and so restarts the `x-expires` countdown.
             existingQueue.classic?.touch()
             return .declared(
                 queue: name, messages: existingQueue.stored?.readyCount ?? 0, consumers: existingQueue.consumers.count)
@@ -171,10 +181,11 @@ extension Node {
         return .declared(queue: name, messages: 0, consumers: 0)
     }
 
+    /// Throws if a queue is declared again with different settings, or by a connection that is not its exclusive owner.
     func checkEquivalent(_ queue: Queue, _ settings: QueueDefinition) throws(ProtocolException) {
         let host = queue.virtualHost
         let current = queue.settings
-        func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
+        func mismatch(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
             .inequivalent(argument, "queue", queue.name, host.name, received: received, current: current)
         }
         // Connection ids are unique only within a node, so the home is compared too.
@@ -183,16 +194,18 @@ extension Node {
             throw .locked(queue.name, host.name)
         }
         if settings.isDurable != current.isDurable {
-            throw differs("durable", "'\(settings.isDurable)'", "'\(current.isDurable)'")
+            throw mismatch("durable", "'\(settings.isDurable)'", "'\(current.isDurable)'")
         }
         if settings.isAutoDelete != current.isAutoDelete {
-            throw differs("auto_delete", "'\(settings.isAutoDelete)'", "'\(current.isAutoDelete)'")
+            throw mismatch("auto_delete", "'\(settings.isAutoDelete)'", "'\(current.isAutoDelete)'")
         }
-        try checkEquivalent(
-            QueueArguments.compared(isQuorum: current.isQuorum), "queue", queue.name, host, settings.arguments,
-            current.arguments)
+        try checkEquivalentArguments(
+            QueueArguments.compared(isQuorum: current.isQuorum), of: "queue", named: queue.name, in: host,
+            received: settings.arguments, current: current.arguments)
     }
 
+    /// Deletes a queue, and answers with the number of its ready messages. `id` makes sure that a newer queue with the
+    /// same name is not deleted in its place.
     private func deleteQueue(
         in host: VirtualHost, _ name: String, id: UInt64
     ) throws(ProtocolException) -> NodeAnswer {

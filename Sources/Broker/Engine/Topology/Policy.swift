@@ -25,27 +25,29 @@ struct Policy: Hashable, Sendable {
     /// The name of the operator policy that is merged into this one. If a queue has only an operator policy, `name` is
     /// empty.
     var operatorName: String?
-    /// Names another policy whose pattern could not be evaluated, and the cause. That policy might have applied instead
-    /// of this one. Nil if there is no such policy. If no policy is known to match, `name` is empty.
+    /// A warning that names another policy whose pattern could not be evaluated, and why. That policy might have
+    /// applied instead of this one. Nil if there is no such policy.
     var doubt: String?
 
     var rank: PolicyRank { PolicyRank(name: name, priority: Int(priority)) }
 
     /// The settings that remove messages or queues automatically.
-    private static let dropping = ["message-ttl", "expires", "delivery-limit"]
+    private static let lossySettings = ["message-ttl", "expires", "delivery-limit"]
     /// The groups of settings that keep messages. The first setting of a group turns the group on.
-    private static let keeping = [
+    private static let protectiveGroups = [
         ["ha-mode", "ha-params", "ha-sync-mode"], ["alternate-exchange"],
         ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"],
     ]
 
-    /// The safest version of this policy, for when `others` have a higher priority and it is unknown whether they
-    /// match. The result omits the settings in `dropping`. It takes each group in `keeping` from `others`, unless this
-    /// policy sets that group itself.
+    /// The version of this policy that is least likely to lose messages. It is used when `others` have a higher
+    /// priority but their patterns could not be evaluated. The result omits the `lossySettings`. Each of the
+    /// `protectiveGroups` that this policy does not turn on is copied from the first of `others` that does.
     func safestVersion(undecided others: [Policy]) -> Policy {
-        var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
-        for group in Self.keeping where definition[group[0]] == nil {
-            guard let donor = others.first(where: { $0.definition[group[0]] != nil }) else { continue }
+        var pairs = definition.pairs.filter { !Self.lossySettings.contains($0.name) }
+        for group in Self.protectiveGroups {
+            let mainSetting = group[0]
+            guard definition[mainSetting] == nil else { continue }
+            guard let donor = others.first(where: { $0.definition[mainSetting] != nil }) else { continue }
             pairs.removeAll { group.contains($0.name) }
             pairs += donor.definition.pairs.filter { group.contains($0.name) }
         }
@@ -54,21 +56,22 @@ struct Policy: Hashable, Sendable {
         return policy
     }
 
-    /// Merges this operator policy into a queue's own policy, which may be nil.
+    /// Merges this operator policy into a queue's own policy, which may be nil. Where both have a setting,
+    /// `OperatorPolicy.overrides` decides which value applies.
     func limiting(_ queuePolicy: Policy?) -> Policy {
         var merged = queuePolicy ?? Policy(name: "", pattern: pattern)
         let overridingPairs = definition.pairs.filter { pair in
-            OperatorPolicy.overrides(
-                pair.name, own: merged.definition[pair.name]?.integer.map(Int.init(clamping:)),
-                with: pair.value.integer.map(Int.init(clamping:)))
+            let queueValue: Int? = merged.definition[pair.name]?.integer.map(Int.init(clamping:))
+            let operatorValue: Int? = pair.value.integer.map(Int.init(clamping:))
+            return OperatorPolicy.overrides(pair.name, own: queueValue, with: operatorValue)
         }
-        let remainingPairs = merged.definition.pairs.filter { pair in !overridingPairs.contains { $0.name == pair.name }
-        }
+        let overriddenNames = overridingPairs.map(\.name)
+        let remainingPairs = merged.definition.pairs.filter { !overriddenNames.contains($0.name) }
         merged.definition = FieldTable((overridingPairs + remainingPairs).sorted { $0.name < $1.name })
+        // An empty name marks a placeholder, which `Policies.effective` makes if no policy is known to match.
         merged.operatorName = name.isEmpty ? nil : name
         return merged
     }
-
 }
 
 /// The policies of a vhost, and which of them applies to a name.
@@ -98,8 +101,8 @@ struct Policies {
 
     /// Removes a policy; returns whether there was one.
     mutating func clear(_ name: String) -> Bool {
-        guard let place = sorted.firstIndex(where: { $0.name.exact == name.exact }) else { return false }
-        sorted.remove(at: place)
+        guard let index = sorted.firstIndex(where: { $0.name.exact == name.exact }) else { return false }
+        sorted.remove(at: index)
         ranking.remove(name)
         version += 1
         return true
@@ -130,6 +133,7 @@ struct Policies {
             steps += ranking.count + budget.spent
             guard let (policy, cause) = undecided.first else { return winner }
             doubt = doubt ?? "policy '\(policy.name)': \(cause)"
+            // If no policy is known to match, start from an empty placeholder.
             return (winner ?? Policy(name: "", pattern: "")).safestVersion(undecided: undecided.map(\.policy))
         }
         var policy = bestPolicy(of: ranking)
@@ -150,7 +154,8 @@ struct PolicyChoice {
 
     func isCurrent(in policies: Policies) -> Bool { cachedResult?.version == policies.version }
 
-    /// The policy that currently applies.
+    /// The policy that applies to the named object. It is looked up again only if the policies have changed. If the
+    /// lookup for an exchange meets a pattern that cannot be evaluated, that is logged.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
         if let cachedResult, cachedResult.version == policies.version { return cachedResult.policy }
         let (policy, steps) = policies.effective(for: name, subject)

@@ -32,6 +32,7 @@ final class PolicyRollout {
         while !proceed(in: node) {}
     }
 
+    /// Postpones the answer to a control plane request until every queue has its new policy.
     func answerWhenFinished(_ request: UInt64) { unansweredRequests.append(request) }
 
     /// Applies the policies to the next batch of queues, and returns whether all queues are done.
@@ -44,6 +45,7 @@ final class PolicyRollout {
             budget -= Limits.policyStepsPerQueue
             let wasCurrent = queue.policyChoice.isCurrent(in: queue.virtualHost.policies)
             queue.applyPolicy()
+            // Pattern matching is charged only if it really ran, that is, if the queue's cached policy was stale.
             if !wasCurrent { budget -= queue.policyChoice.steps }
         }
         guard queues.isEmpty else {
@@ -60,7 +62,8 @@ final class PolicyRollout {
 
     // MARK: Imports
 
-    /// Records that an import has begun or is still running, which renews its deadline, or that it is over.
+    /// Records that an import is running or is over. Each announcement of a running import renews its deadline. Imports
+    /// whose deadlines have passed are forgotten.
     func importing(_ id: ImportID, isOver: Bool, now: Instant) {
         imports.removeAll { $0.id == id || $0.deadline <= now }
         if !isOver { imports.append((id, now.advanced(milliseconds: Limits.importMilliseconds))) }

@@ -14,10 +14,10 @@ enum QueueArguments {
 
     private static let lengths = ["x-max-length", "x-max-length-bytes"]
     private static let deadLetters = [DeadLetterTarget.exchangeArgument, DeadLetterTarget.routingKeyArgument]
-    private static let ofClassicQueues = [maxPriority, mode, version, "x-queue-master-locator"]
-    private static let ofQuorumQueues =
+    private static let classicOnly = [maxPriority, mode, version, "x-queue-master-locator"]
+    private static let quorumOnly =
         [QuorumSettings.groupSize, QuorumSettings.deliveryLimit, QuorumSettings.deadLetterStrategy] + inMemory
-    private static let ofStreams = ["x-max-age", "x-stream-max-segment-size-bytes", "x-initial-cluster-size"]
+    private static let streamOnly = ["x-max-age", "x-stream-max-segment-size-bytes", "x-initial-cluster-size"]
 
     /// Arguments that must be the same when a queue is declared again, in the order in which RabbitMQ compares them.
     static func compared(isQuorum: Bool) -> [String] { isQuorum ? comparedOfQuorumQueues : comparedOfClassicQueues }
@@ -38,7 +38,7 @@ enum QueueArguments {
         let isQuorum = definition.isQuorum
         // Arguments that belong to other queue types are refused whatever their values, but only after the remaining
         // arguments have been checked.
-        let foreignNames = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
+        let foreignNames = (isQuorum ? classicOnly : quorumOnly) + streamOnly
         let ownArguments = FieldTable(definition.arguments.pairs.filter { !foreignNames.contains($0.name) })
         let reader = ArgumentReader(ownArguments, queue: queue, virtualHost: virtualHost)
         // The results are discarded: the arguments are parsed only to throw if one is invalid.
@@ -47,8 +47,8 @@ enum QueueArguments {
         _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)
         try checkSimpleValues(reader)
         if isQuorum { try QuorumSettings.check(reader) }
-        try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
-            foreignNames, isQuorum: isQuorum)
+        let allArgumentsReader = ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost)
+        try allArgumentsReader.refuse(foreignNames, isQuorum: isQuorum)
         if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 
@@ -87,7 +87,9 @@ enum ConsumerArguments {
     static func check(_ arguments: FieldTable, of queue: Queue) throws(ProtocolException) {
         let reader = ArgumentReader(arguments, queue: queue.name, virtualHost: queue.virtualHost.name)
         let isQuorum = queue.quorum != nil
-        try reader.refuse(["x-stream-offset"] + (isQuorum ? [cancelOnFailover] : []), isQuorum: isQuorum)
+        let unsupportedNames = isQuorum ? ["x-stream-offset", cancelOnFailover] : ["x-stream-offset"]
+        try reader.refuse(unsupportedNames, isQuorum: isQuorum)
+        // These are read only to throw if one has the wrong type.
         _ = try reader.integer(priority)
         _ = try reader.boolean(cancelOnFailover)
     }

@@ -34,6 +34,7 @@ final class CachedRoute {
         self.exchange = exchange
         self.queues = queues
         self.dependsOnHeaders = dependsOnHeaders
+        // If the queues depend on each message's headers, they are unknown here, so all three flags must be true.
         mayRefuse = dependsOnHeaders || kind == .keptDeadLetter || queues.contains { $0.limits.rejectsPublishes }
         mayLeaveNode = dependsOnHeaders || !replies.isEmpty || queues.contains { !$0.isLocal }
         isMirrored = dependsOnHeaders || queues.contains { $0.mirrorLeader != nil }
@@ -61,11 +62,13 @@ extension CachedRoute {
         dependsOnHeaders ? queues(for: header, copies: []) : queues
     }
 
-    /// The route for a single message that has additional routing keys in `CC` or `BCC`; see `CopyHeader`.
+    /// The route for a single message that has additional routing keys in `CC` or `BCC`; see `CopyHeader`. `copies` are
+    /// those keys, and `header` is the message's content header. A key may also be a direct reply-to address.
     func including(_ copies: [[UInt8]], header: [UInt8]) -> CachedRoute {
         guard !copies.isEmpty else { return self }
         var replies = replies
-        for case let address? in copies.map({ ReplyAddress(key: $0, of: exchange) }) where !replies.contains(address) {
+        for copyKey in copies {
+            guard let address = ReplyAddress(key: copyKey, of: exchange), !replies.contains(address) else { continue }
             replies.append(address)
         }
         return CachedRoute(
@@ -82,6 +85,8 @@ extension CachedRoute {
             version: version)
     }
 
+    /// Routes one message without the cache, by this route's key and the additional routing keys in `copies`. The
+    /// headers are decoded from the content header only if the message passes a headers exchange.
     private func queues(for header: UnsafeRawBufferPointer, copies: [[UInt8]]) -> [Queue] {
         key.withUnsafeBytes { key in
             guard let publish = PublishMethod(key: key) else { return [] }
@@ -132,6 +137,7 @@ struct Router {
         adopt(version: node.topology.version)
         // A cached route serves many messages, so it is computed without any message's headers.
         let (queues, usedHeaders) = virtualHost.route(from: source, routingKey, headers: { nil })
+        // A routing key that reaches no queue may be a direct reply-to address.
         let replyAddress = queues.isEmpty ? ReplyAddress(key: routingKey, of: source) : nil
         let route = CachedRoute(
             key: Array(key), virtualHost: virtualHost, exchange: source, queues: listToStore(queues),
@@ -174,7 +180,8 @@ struct Router {
         return queues
     }
 
-    /// Multiplicative hash of the bytes: good enough to spread names, and the same in every process.
+    /// The index in `recentRoutes` for a key. The hash multiplies by large odd constants, first 8 bytes at a time and
+    /// then byte by byte. It spreads names well enough and, unlike `Hasher`, is the same in every process.
     private static func slot(of key: UnsafeRawBufferPointer) -> Int {
         var hash: UInt64 = 0x9E37_79B9_7F4A_7C15 ^ UInt64(key.count)
         var index = 0

@@ -32,7 +32,8 @@ struct Topology {
         addVirtualHost(named: "/", permittingGuest: true)
     }
 
-    /// Sets the index. Only recovery moves it backwards, because rewritten records are older than their neighbours.
+    /// Sets the index of the last change. It goes backwards only during recovery, because a rewrite of the topology
+    /// journals each queue under its original index.
     mutating func move(to index: UInt64) { self.index = index }
 
     mutating func invalidateRoutes() { version += 1 }
@@ -46,9 +47,8 @@ struct Topology {
     /// which no client can open.
     var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
 
-    /// Adds a vhost, unless it exists. No cached route becomes stale, because each route belongs to one vhost.
-    /// `permittingGuest` gives the user guest full access, which journals written before permissions were introduced
-    /// rely on.
+    /// Adds a vhost, unless it exists. With `permittingGuest`, the user guest gets full access to it, if that user
+    /// exists. Old journals rely on this, because they have no records of permissions.
     mutating func addVirtualHost(named name: String, permittingGuest: Bool) {
         guard virtualHosts[name] == nil else { return }
         let host = VirtualHost(name: name)
@@ -74,8 +74,9 @@ struct Topology {
     mutating func changeSettings(of host: VirtualHost?, _ change: (inout SettingTable) -> Void) {
         if let host {
             change(&host.settings)
-            if host.isTracing != (host.settings[.tracing] != nil) {
-                host.isTracing.toggle()
+            let shouldTrace = host.settings[.tracing] != nil
+            if host.isTracing != shouldTrace {
+                host.isTracing = shouldTrace
                 updateTracing()
             }
         } else {

@@ -69,7 +69,7 @@ final class VirtualHost {
         incoming[destination] ?? []
     }
 
-    /// Removes a queue and the bindings to it.
+    /// Removes a queue, the bindings to it, and any auto-delete exchanges that lose their last binding as a result.
     func removeQueue(_ name: String) {
         queuesByName[name] = nil
         for exchange in unbindAll(from: .queue(name)) { removeExchange(exchange) }
@@ -92,8 +92,9 @@ final class VirtualHost {
 
     /// Removes the bindings of a deleted exchange from `incoming`.
     private func forgetBindings(from exchange: Exchange) {
-        var seen: Set<Destination> = []
-        for binding in exchange.bindings where seen.insert(binding.destination).inserted {
+        // One pass removes all of the exchange's bindings to a destination, so each destination is visited once.
+        var seenDestinations: Set<Destination> = []
+        for binding in exchange.bindings where seenDestinations.insert(binding.destination).inserted {
             incoming[binding.destination]?.removeAll { $0.source === exchange }
             if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
         }
@@ -127,7 +128,7 @@ final class VirtualHost {
         var messageHeaders: FieldTable?
         var usedHeaders = false
         // Most messages pass one exchange and reach one queue. For those the sets stay empty, and cost nothing.
-        func reach(_ nextExchange: Exchange?) {
+        func visitLater(_ nextExchange: Exchange?) {
             guard let nextExchange, nextExchange !== exchange,
                 seenExchanges.insert(ObjectIdentifier(nextExchange)).inserted
             else {
@@ -135,12 +136,13 @@ final class VirtualHost {
             }
             pendingExchanges.append(nextExchange)
         }
-        func reach(_ queue: Queue?) {
+        func addTarget(_ queue: Queue?) {
             // The first queue is not stored in `seenQueues`, so it is compared separately.
             guard let queue, queue !== targetQueues.first else { return }
             let isNew = targetQueues.isEmpty || seenQueues.insert(queue.id).inserted
             if isNew { targetQueues.append(queue) }
         }
+        // The first exchange is kept out of `pendingExchanges`, so that the usual case allocates no array.
         var startExchange: Exchange? = exchange
         while let current = startExchange.take() ?? pendingExchanges.popLast() {
             if current.settings.kind == .headers, !usedHeaders {
@@ -148,6 +150,7 @@ final class VirtualHost {
                 messageHeaders = headers()
             }
             var destinations = destinations(of: current, routingKey, headers: messageHeaders)
+            // Only direct and topic exchanges look at routing keys.
             if !copies.isEmpty, current.settings.kind == .direct || current.settings.kind == .topic {
                 for key in copies {
                     destinations += key.withUnsafeBytes { self.destinations(of: current, $0, headers: nil) }
@@ -155,11 +158,11 @@ final class VirtualHost {
             }
             for destination in destinations {
                 switch destination {
-                case .queue(let name): reach(queuesByName[name])
-                case .exchange(let name): reach(exchanges[name])
+                case .queue(let name): addTarget(queuesByName[name])
+                case .exchange(let name): visitLater(exchanges[name])
                 }
             }
-            if destinations.isEmpty, let name = current.alternate(under: policies) { reach(exchanges[name]) }
+            if destinations.isEmpty, let name = current.alternate(under: policies) { visitLater(exchanges[name]) }
         }
         return (targetQueues, usedHeaders)
     }

@@ -13,7 +13,8 @@ extension Channel {
         }
         if isCommit { try checkSize(of: openTransaction) }
         transaction = Transaction()
-        // Only transactions that another node sends over a relay have marks.
+        // If another node has sent this transaction over a relay, find out which one. Only such transactions have
+        // marks.
         let origin = openTransaction.marks.isEmpty ? nil : (connection.transport as? RelayEnd)?.peer
         let end = TransactionEnd(openTransaction, isCommit: isCommit, of: reference, from: origin)
         waiting = .ending(end)
@@ -21,8 +22,8 @@ extension Channel {
         if needsAnotherSlice { node.scheduleTask(.endTransaction(end)) }
     }
 
-    /// Throws if the transaction is too large to send to a quorum queue or to other nodes. This is checked first,
-    /// because a commit must not fail once it is journaled.
+    /// Throws if the messages for one quorum queue are too large, or if the `OutboxManifest` that lists the messages
+    /// for non-local queues would be. This is checked first, because a commit must not fail once it is journaled.
     private func checkSize(of openTransaction: Transaction) throws(ProtocolException) {
         var manifestBytes = 0
         var bytesByQuorumQueue: [ObjectIdentifier: Int] = [:]

@@ -25,6 +25,7 @@ struct OutboxManifest {
 
     private(set) var bytes: [UInt8] = []
 
+    /// Appends the entry for a message, in the layout shown above.
     mutating func add(_ message: OutboxMessage) {
         bytes.appendNumber(message.sequence)
         bytes.appendNumber(message.lifetime ?? .max)
@@ -33,6 +34,7 @@ struct OutboxManifest {
         for target in message.targets { bytes.appendNumber(target) }
     }
 
+    /// Appends an entry that tells a quorum queue how to settle the deliveries that it holds under `name`.
     mutating func settle(_ name: PreparedName, _ how: QuorumSettlement) {
         name.append(to: &bytes)
         bytes.appendNumber(OutboxFlags(settlement: how).rawValue)
@@ -45,15 +47,15 @@ struct OutboxManifest {
         var reader = ByteReader(bytes)
         while reader.remaining > 0 {
             guard let sequence = reader.uint64(), let lifetime = reader.uint64(),
-                let flags = reader.uint32().flatMap(OutboxFlags.init), let count = reader.uint32()
+                let flags = reader.uint32().flatMap(OutboxFlags.init), let targetCount = reader.uint32()
             else { return nil }
             if let how = flags.settlement {
                 // In a settlement, the first two fields hold the `PreparedName`.
                 items.append(.settlement(PreparedName(incarnation: sequence, number: lifetime), how))
                 continue
             }
-            guard reader.remaining / queueBytes >= count else { return nil }
-            let targets = (0..<count).compactMap { _ in reader.uint64() }
+            guard reader.remaining / queueBytes >= targetCount else { return nil }
+            let targets = (0..<targetCount).compactMap { _ in reader.uint64() }
             let message = OutboxMessage(
                 sequence: sequence, lifetime: lifetime == .max ? nil : lifetime, isPersistent: flags.isPersistent,
                 isDeadLetter: flags.isDeadLetter, targets: targets)
@@ -89,7 +91,7 @@ struct OutboxFlags {
 }
 
 extension OutboxFlags {
-    /// Nil for an unknown settlement.
+    /// Decodes the flags. Fails if they mark a settlement of an unknown kind.
     init?(rawValue: UInt32) {
         self.init(isPersistent: rawValue & Self.persistentBit != 0, isDeadLetter: rawValue & Self.deadLetterBit != 0)
         guard rawValue & Self.settlementBit != 0 else { return }

@@ -27,7 +27,8 @@ final class Preparation {
 
     var isDone: Bool { pendingAnswers == 0 }
 
-    /// Asks all queues at once. The transaction continues when all have answered, or at once if there is none to ask.
+    /// Asks each quorum queue to hold the deliveries that `settlements` ack or discard. `end` is scheduled again when
+    /// all queues have answered. If there is no queue to ask, `isDone` is true at once.
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
         var deliveryGroups = Self.groupByHolder(settlements)
@@ -36,13 +37,15 @@ final class Preparation {
         pendingAnswers = deliveryGroups.count
         if pendingAnswers == 0 { self.end = nil }
         for (holder, sequences) in deliveryGroups {
+            // The queue moves the deliveries to a pseudo-consumer, so the name's number is a new consumer id.
             let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
             parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
             node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
         }
     }
 
-    /// Groups the deliveries that must be prepared, in the order in which their holders first appear.
+    /// Groups the sequences of the deliveries that must be prepared by queue, consumer and kind of settlement. The
+    /// groups are in the order of their first deliveries.
     private static func groupByHolder(
         _ settlements: ArraySlice<PendingSettlement>
     ) -> [(holder: Holder, sequences: [UInt64])] {
@@ -52,8 +55,8 @@ final class Preparation {
             guard let how = Self.finalSettlement(settlement, of: delivery) else { continue }
             let queueID = delivery.queue.takeUnretainedValue().id
             let holder = Holder(queue: queueID, consumer: delivery.entry.subscription, settlement: how)
-            if let place = groupIndices[holder] {
-                deliveryGroups[place].sequences.append(delivery.entry.sequence)
+            if let index = groupIndices[holder] {
+                deliveryGroups[index].sequences.append(delivery.entry.sequence)
             } else {
                 groupIndices[holder] = deliveryGroups.count
                 deliveryGroups.append((holder, [delivery.entry.sequence]))
@@ -73,6 +76,7 @@ final class Preparation {
         }
     }
 
+    /// Sorts the sequences and merges consecutive ones into ranges.
     private static func ranges(_ sequences: [UInt64]) -> [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for sequence in sequences.sorted() {
@@ -85,7 +89,8 @@ final class Preparation {
         return ranges
     }
 
-    /// A queue has answered: `isWhole` if it keeps all deliveries that it was asked for.
+    /// Called when a queue has answered. `isWhole` is true if it holds all the deliveries that it was asked to hold.
+    /// Otherwise the commit is refused.
     func answered(isWhole: Bool, in node: Node) {
         // If the channel has ended meanwhile, later answers are ignored.
         guard pendingAnswers > 0 else { return }

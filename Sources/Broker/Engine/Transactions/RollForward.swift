@@ -34,30 +34,30 @@ final class RollForward {
     private let host = VirtualHost(name: "")
     private var outboxes: [Participant: TransactionOutbox] = [:]
     private var inboxes: [UInt32: TransactionInbox] = [:]
-    private var due: [TransactionOutbox] = []
+    private var scheduledOutboxes: [TransactionOutbox] = []
     /// Outboxes that got dead letters in this tick.
     var deadLettersPosted: [TransactionOutbox] = []
-    /// Whether a timer for the next try is set.
-    private var isWatched = false
+    private var isRetryTimerSet = false
 
     /// Whether any outbox is scheduled to run.
-    var isDue: Bool { !due.isEmpty }
+    var isDue: Bool { !scheduledOutboxes.isEmpty }
 
     /// All outboxes, in a deterministic order.
     var sorted: [TransactionOutbox] { outboxes.values.sorted { $0.participant < $1.participant } }
 
-    // MARK: Boxes
+    // MARK: Outboxes and inboxes
 
     func outbox(for participant: Participant, in node: Node) -> TransactionOutbox {
         if let existingOutbox = outboxes[participant] { return existingOutbox }
         let outbox = TransactionOutbox(
-            participant, messages: queue(.messages, of: participant, in: node),
-            manifests: queue(.manifests, of: participant, in: node), node: node)
+            participant, messages: makeQueue(.messages, of: participant, in: node),
+            manifests: makeQueue(.manifests, of: participant, in: node), node: node)
         outboxes[participant] = outbox
         return outbox
     }
 
-    /// A quorum queue is deleted. Its outbox is removed too, as soon as it is empty.
+    /// Called when a queue has been deleted. If it has an outbox, that is scheduled, so that it can remove itself once
+    /// it is empty.
     func queueDeleted(_ id: UInt64) {
         if let outbox = outboxes[.queue(id)] { schedule(outbox) }
     }
@@ -68,13 +68,16 @@ final class RollForward {
         for queue in outbox.owners { _ = outbox.node.retire(queue) }
     }
 
+    /// The inbox for the transactions that the node `origin` sends. It is created on first use.
     func inbox(of origin: UInt32, in node: Node) -> TransactionInbox {
         if let existingInbox = inboxes[origin] { return existingInbox }
-        let inbox = TransactionInbox(queue(.marks, of: .home(origin), in: node))
+        let inbox = TransactionInbox(makeQueue(.marks, of: .home(origin), in: node))
         inboxes[origin] = inbox
         return inbox
     }
 
+    /// The id of an internal queue. It encodes the purpose and the participant, so that recovery can tell from the id
+    /// alone which outbox or inbox a message belongs to.
     private static func id(_ purpose: Purpose, of participant: Participant) -> UInt64 {
         let base = idBit | purpose.rawValue << purposeShift
         return switch participant {
@@ -83,7 +86,8 @@ final class RollForward {
         }
     }
 
-    private func queue(_ purpose: Purpose, of participant: Participant, in node: Node) -> ClassicQueue {
+    /// Creates an internal durable queue on this node, and adds it to the topology.
+    private func makeQueue(_ purpose: Purpose, of participant: Participant, in node: Node) -> ClassicQueue {
         let id = Self.id(purpose, of: participant)
         let queue = Queue(
             id: id, name: "", virtualHost: host, settings: QueueDefinition(isDurable: true), node: node)
@@ -102,13 +106,15 @@ final class RollForward {
 
     // MARK: Recovery
 
-    /// Restores the internal queues, and removes their messages from those recovered.
+    /// Recreates the outboxes and inboxes after a restart, and puts their messages back. `recovered` has the journal's
+    /// messages by queue id. The entries of internal queues are removed from it.
     func restore(_ recovered: inout [UInt64: RecoveredMessages], in node: Node) {
         for id in recovered.keys.filter({ $0 & Self.idBit != 0 }).sorted() {
             guard let messages = recovered.removeValue(forKey: id),
                 let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
             else { continue }
             let participant = Self.participant(ofQueue: id)
+            // Looking up an inbox or an outbox creates its queues.
             switch (purpose, participant) {
             case (.marks, .home(let origin)): _ = inbox(of: origin, in: node)
             case (.marks, .queue): continue
@@ -131,27 +137,28 @@ final class RollForward {
     func schedule(_ outbox: TransactionOutbox) {
         guard !outbox.isScheduled else { return }
         outbox.isScheduled = true
-        due.append(outbox)
+        scheduledOutboxes.append(outbox)
     }
 
-    /// A node may be reachable again: all outboxes try to send.
+    /// Schedules all outboxes, for example because a node may be reachable again.
     func scheduleAll() { for outbox in sorted { schedule(outbox) } }
 
     /// Lets the outboxes try again after a pause.
     func retryLater(in node: Node) {
-        guard !isWatched else { return }
-        isWatched = true
+        guard !isRetryTimerSet else { return }
+        isRetryTimerSet = true
         node.timers.insert(
             Timer(deadline: node.now.advanced(milliseconds: Limits.rollForwardRetryMilliseconds), target: .rollForward))
     }
 
-    /// The timer for the next try has fired.
+    /// Called when the pause that `retryLater` began is over.
     func timerFired() {
-        isWatched = false
+        isRetryTimerSet = false
         scheduleAll()
     }
 
-    /// Moves waiting messages out of memory; returns whether there may be more.
+    /// Frees the memory of outbox messages that are on disk, and returns whether there may be more to free. `budget` is
+    /// the number of messages that may still be examined in this tick.
     func evict(_ budget: inout Int) -> Bool {
         for outbox in sorted where outbox.messages.evict(keeping: 0, budget: &budget) { return true }
         return false
@@ -159,8 +166,8 @@ final class RollForward {
 
     /// Lets each scheduled outbox do one tick's worth of work.
     func proceed() {
-        let dueOutboxes = due
-        due.removeAll(keepingCapacity: true)
+        let dueOutboxes = scheduledOutboxes
+        scheduledOutboxes.removeAll(keepingCapacity: true)
         for outbox in dueOutboxes {
             outbox.isScheduled = false
             outbox.proceed()
@@ -169,16 +176,19 @@ final class RollForward {
 }
 
 extension Node {
-    /// Puts bytes into an internal queue as a message, and writes them to the journal.
+    /// Appends a message with the body `bytes` and the given sequence to an internal queue, and journals it. The
+    /// message has no routing key and no header, and never expires.
     func storeInternalMessage(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
         let queue: Queue = classic.queue
         let emptyBytes = UnsafeRawBufferPointer(start: nil, count: 0)
         let record = store.memory.allocate(
             MessageRecord.byteCount(key: 0, header: 0, body: bytes.count, isChunked: false))
-        let target = MessageRecord.begin(
+        let body = MessageRecord.begin(
             store.memory.bytes(of: record), key: emptyBytes, header: emptyBytes, bodyBytes: bytes.count,
             isChunked: false)
-        bytes.withUnsafeBytes { if let start = $0.baseAddress { target.copyMemory(from: start, byteCount: $0.count) } }
+        bytes.withUnsafeBytes { source in
+            if let start = source.baseAddress { body.copyMemory(from: start, byteCount: source.count) }
+        }
         // `enqueue` gives the message the sequence that follows `lastSequence`.
         classic.lastSequence = sequence - 1
         let flags =

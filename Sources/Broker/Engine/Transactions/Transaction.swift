@@ -10,17 +10,18 @@ struct Transaction {
     var messageBytes = 0
     var largestMessage = 0
     /// How many entries the commit will put into queues.
-    private var copies = 0
+    private var queueEntryCount = 0
     /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
     var settlements: [PendingSettlement] = []
     /// The boundaries between the transactions that another node sends as one batch. Each element has the number of
     /// publishes up to that boundary, and the fields of its `RelayMark`.
     var marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)] = []
 
-    /// Adds a client's publish.
+    /// Adds a client's publish, and updates the totals. A message that was not stored, because nothing needs it, adds
+    /// no bytes.
     mutating func add(_ publish: Publish, in node: Node) {
         publishes.append(publish)
-        copies += publish.queues.count
+        queueEntryCount += publish.queues.count
         guard let record = publish.message.record else { return }
         let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
         messageBytes += size
@@ -29,7 +30,7 @@ struct Transaction {
 
     /// The bytes of memory that the arrays take, plus those of the queue entries that the commit will create.
     var residentBytes: Int {
-        publishes.count * MemoryLayout<Publish>.stride + copies * MemoryLayout<QueueEntry>.stride
+        publishes.count * MemoryLayout<Publish>.stride + queueEntryCount * MemoryLayout<QueueEntry>.stride
             + settlements.count * MemoryLayout<PendingSettlement>.stride
     }
 }

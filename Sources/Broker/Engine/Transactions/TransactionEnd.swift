@@ -124,8 +124,10 @@ final class TransactionEnd: CommitWaiter {
         self.ended = ended
     }
 
+    /// The client's channel, if it is still open.
     private func openChannel(in node: Node) -> Channel? {
-        channel.flatMap(node.channel).flatMap { $0.phase == .open ? $0 : nil }
+        guard let clientChannel = channel.flatMap(node.channel), clientChannel.phase == .open else { return nil }
+        return clientChannel
     }
 
     /// The client's channel, if it is open and still waiting for this commit or rollback.
@@ -149,7 +151,7 @@ final class TransactionEnd: CommitWaiter {
             // The preparation schedules this task again when the last queue has answered.
             if let preparation, !preparation.isDone { return true }
             if let preparation, preparation.isRefused {
-                giveUp(in: node)
+                abandonCommit(in: node)
                 return true
             }
             phase = .prepared
@@ -161,7 +163,9 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Called when all of this node's part is on disk.
+    /// Called when all of this node's part is on disk, which means that the transaction is committed. Releases
+    /// everything that waited for this: the next commit from the same node, the changes held back from mirrors, and the
+    /// messages in the outboxes. Then starts to send returns and to forward settlements.
     func durable(in node: Node) {
         phase = .durable
         inbox?.leave(in: node)
@@ -179,15 +183,16 @@ final class TransactionEnd: CommitWaiter {
         answerIfDone(in: node)
     }
 
-    /// Called if the channel ends before the commit does. Takes the current entries of the pending deliveries from
-    /// `unacked`, because their records may have moved since the client settled them.
+    /// Called if the channel ends before the commit does. The commit goes on without the channel's `unacked`, so it
+    /// first copies the current queue entries of its deliveries from there. Their records may have moved since the
+    /// client settled them.
     func channelEnds(_ unacked: borrowing Unacked, in node: Node) {
-        for place in settlements.indices {
-            if let entry = unacked.entry(settlements[place].delivery.tag) { settlements[place].delivery.entry = entry }
+        for index in settlements.indices {
+            if let entry = unacked.entry(settlements[index].delivery.tag) { settlements[index].delivery.entry = entry }
         }
-        for place in settlementsToForward.indices {
-            if let entry = unacked.entry(settlementsToForward[place].delivery.tag) {
-                settlementsToForward[place].delivery.entry = entry
+        for index in settlementsToForward.indices {
+            if let entry = unacked.entry(settlementsToForward[index].delivery.tag) {
+                settlementsToForward[index].delivery.entry = entry
             }
         }
         preparation?.channelEnds(in: node)
@@ -214,6 +219,7 @@ final class TransactionEnd: CommitWaiter {
             let inbox = node.rollForward.inbox(of: origin, in: node)
             // If another commit from that node is under way, the inbox schedules this one again afterwards.
             guard inbox.enter(self) else { return true }
+            // A node sends its transactions again until they are confirmed, so some may have been applied already.
             skipApplied(upTo: inbox.mark, in: node)
             isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
             self.inbox = inbox
@@ -221,6 +227,7 @@ final class TransactionEnd: CommitWaiter {
         if isJournaled(in: node) {
             // Wait for the disk and for mirrors, as a publisher would.
             if node.isDiskBehind { return waitForBacklog(in: node) }
+            // Records from several ticks carry a commit number, so that recovery applies all of them or none.
             if mayTakeSeveralTicks(in: node) { number = node.store.openCommit() }
         }
         phase = .applying
@@ -236,9 +243,9 @@ final class TransactionEnd: CommitWaiter {
         return true
     }
 
-    /// Abandons the commit because its `Preparation` was refused, and reports the error to the client if the channel is
-    /// still open.
-    private func giveUp(in node: Node) {
+    /// Abandons the commit because its `Preparation` was refused. Its messages are dropped and its deliveries are
+    /// requeued. If the channel is still open, it is closed with an error.
+    private func abandonCommit(in node: Node) {
         preparation?.abort(in: node)
         let droppedPublishes = publishes
         let droppedSettlements = settlements
@@ -248,6 +255,7 @@ final class TransactionEnd: CommitWaiter {
         releaseRelays()
         for publish in droppedPublishes { if let record = publish.message.record { node.store.release(record) } }
         guard let channel = waitingChannel(in: node) else {
+            // The channel has ended and left these deliveries to the commit, so they must be requeued here.
             for (delivery, _) in droppedSettlements {
                 node.settle(delivery.entry, of: delivery.queue.takeUnretainedValue(), .requeue)
             }
@@ -258,9 +266,10 @@ final class TransactionEnd: CommitWaiter {
         fail(channel, "transaction not committed: a message that it settles has gone back to its queue", in: node)
     }
 
-    /// Drops the publishes of transactions that this node has already applied. The exception is a dead letter for a
-    /// queue that another node leads by now. It is passed on, because the new leader may lack it and no client would
-    /// learn of the loss. Such a queue may get the dead letter twice.
+    /// Drops the publishes of the transactions up to number `mark`, which this node has already applied.
+    ///
+    /// A dead letter is not dropped if another node has since become the leader of its queue. It is passed on, because
+    /// the new leader may lack it and no client would learn of the loss. Such a queue may get it twice.
     private func skipApplied(upTo mark: UInt64, in node: Node) {
         guard let lastAppliedMark = marks.last(where: { $0.transaction <= mark }) else { return }
         #if PLANTED_FAULTS
@@ -287,9 +296,11 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Whether the commit may take more than one tick.
+    /// Whether the commit may take more than one tick, because it changes more queue entries than fit into one, or
+    /// because it dead-letters a message.
     private func mayTakeSeveralTicks(in node: Node) -> Bool {
-        let entryCount = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
+        var entryCount = settlements.count
+        for publish in publishes { entryCount += max(1, publish.queues.count) }
         return entryCount > node.sliceLimit(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
 
@@ -304,6 +315,7 @@ final class TransactionEnd: CommitWaiter {
     /// Applies as much of the transaction as fits into one tick. Once all of it is applied, writes its final records to
     /// the journal. Returns false if the task must be scheduled again.
     private func applySlice(in node: Node) -> Bool {
+        // A rollback, or a commit on a node without a journal, has no disk to wait for.
         guard isJournaled(in: node) else {
             guard apply(in: node) == .whole else { return false }
             awaitMirrors()
@@ -313,6 +325,7 @@ final class TransactionEnd: CommitWaiter {
         }
         // Wait only for the disk here, not for mirrors, because the mirrors may be waiting for this commit to end.
         if node.store.isBehind { return waitForBacklog(in: node) }
+        // While this is set, any dead letters that the work causes become part of this commit.
         node.committing = self
         let progress = node.store.inSlice(ofCommit: number) {
             let progress = apply(in: node)
@@ -337,13 +350,15 @@ final class TransactionEnd: CommitWaiter {
             for queue in filledQueues { queue.stored?.committed(number) }
             filledQueues = []
         }
+        // Journal the pending dead letters and message removals now, so that the wait for the disk covers them.
         node.store.journalEnds()
         awaitMirrors()
         // After a crash the journal has all of the commit or nothing.
         node.store.whenDurable(.commit(self))
     }
 
-    /// Carries out or drops the next publishes, then the next settlements.
+    /// Does one tick's worth of the transaction: first the publishes, then the settlements. A commit carries them out,
+    /// and a rollback discards them.
     private func apply(in node: Node) -> Progress {
         // Nil if the channel is closed. In that case it has requeued its deliveries, except those that a commit
         // settles.
@@ -383,10 +398,10 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Carries out a publish.
+    /// Puts a published message into its queues or their outboxes, or returns it to the client if it is unroutable.
     ///
-    /// A queue may have a new leader by now, in which case the message is passed on to that node. The message cannot go
-    /// round in a loop, because this node's metadata is at least as new as the sending node's.
+    /// If a queue has a new leader by now, the message is passed on to that node. It cannot go round in a loop, because
+    /// this node's metadata is at least as new as the sending node's.
     private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
         // Do not count a relayed publish again: the sending node has already counted it.
         if publish.route.isRelayed { node.statistics.exclude(MessageCounters(publish: 1)) }
@@ -398,18 +413,24 @@ final class TransactionEnd: CommitWaiter {
         if isRepeated { for queue in publish.queues { queue.classic?.markLastRedelivered() } }
     }
 
+    /// Settles a delivery of a local queue. A settlement for any other queue is saved until the commit is durable.
     private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
         let queue = pending.delivery.queue.takeUnretainedValue()
-        guard queue.isLocal else { return settlementsToForward.append(pending) }
+        guard queue.isLocal else {
+            settlementsToForward.append(pending)
+            return
+        }
         willChange(queue)
+        // If the channel has closed, there is no consumer credit to return, so settle directly in the queue.
         guard let channel else { return node.settle(pending.delivery.entry, of: queue, pending.settlement) }
         if let heldDelivery = channel.unacked.settle(pending.delivery.tag, from: .pending) {
             channel.apply(pending.settlement, to: heldDelivery)
         }
     }
 
-    /// Why the next settlement cannot dead-letter its message yet; nil if it can. The commit's records must include the
-    /// dead letter, so the message must be in memory. If it is not, this starts reading it back.
+    /// Returns nil if the delivery's message can be dead-lettered now, and otherwise what the commit must wait for. The
+    /// commit's records must include the dead letter, so the message must be in memory. If it is not, this starts
+    /// reading it back.
     private func waitToDeadLetter(_ delivery: UnackedDelivery, in node: Node) -> Progress? {
         let queue = delivery.queue.takeUnretainedValue()
         guard let classic = queue.classic else { return nil }
@@ -417,36 +438,37 @@ final class TransactionEnd: CommitWaiter {
         // the message is not complete yet.
         let mustWait = node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry)
         if mustWait, !node.isShuttingDown { return .unfinished }
+        // A failed store can read nothing, so the commit stops here.
         guard node.store.failure == nil else { return .reading }
         let entry = entry(of: delivery, in: node)
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
         guard !entry.isRelayed, !queue.isStale(entry) else { return nil }
-        guard entry.isCold else {
-            let hasAllChunks = node.store.bodies.hasChunks(
-                of: entry.record, ready: { [self] node in node.scheduleTask(.endTransaction(self)) })
-            return hasAllChunks ? nil : .reading
+        if entry.isCold {
+            readBackNextSettlement(entry, tag: delivery.tag, from: classic, in: node)
+            return .reading
         }
-        readBackNextSettlement(entry, tag: delivery.tag, from: classic, in: node)
-        return .reading
+        let hasAllChunks = node.store.bodies.hasChunks(
+            of: entry.record, ready: { [self] node in node.scheduleTask(.endTransaction(self)) })
+        return hasAllChunks ? nil : .reading
     }
 
     /// Reads the cold message of the next settlement back into memory, and then schedules this task again.
     private func readBackNextSettlement(_ entry: QueueEntry, tag: UInt64, from classic: ClassicQueue, in node: Node) {
-        let place = settlements.startIndex
+        let index = settlements.startIndex
         classic.fetch([entry]) { [self] fetch in
             // The channel may have ended meanwhile, and compaction may have moved the message.
-            let currentEntry = self.entry(of: settlements[place].delivery, in: node)
-            if currentEntry.isCold, currentEntry.location == entry.location,
-                let warmEntry = classic.warmed(currentEntry, from: fetch, 0)
-            {
-                settlements[place].delivery.entry = warmEntry
+            let currentEntry = self.entry(of: settlements[index].delivery, in: node)
+            let isUnchanged = currentEntry.isCold && currentEntry.location == entry.location
+            if isUnchanged, let warmEntry = classic.warmed(currentEntry, from: fetch, 0) {
+                settlements[index].delivery.entry = warmEntry
                 if let channel = openChannel(in: node) { _ = channel.unacked.update(tag) { _ in warmEntry } }
             }
             node.scheduleTask(.endTransaction(self))
         }
     }
 
-    /// The current entry of a delivery that waits for the commit. While the channel is open, the channel has it.
+    /// The current queue entry of a delivery that waits for the commit. It comes from the channel while that is open,
+    /// because the channel's copy is updated when the message moves.
     private func entry(of delivery: UnackedDelivery, in node: Node) -> QueueEntry {
         openChannel(in: node).flatMap { $0.unacked.entry(delivery.tag) } ?? delivery.entry
     }
@@ -471,19 +493,19 @@ final class TransactionEnd: CommitWaiter {
     /// Adds a message that went into an outbox to the participant's manifest. The commit waits until the participant
     /// has the message, unless it is a dead letter, which the client did not publish.
     func post(_ message: OutboxMessage, to outbox: TransactionOutbox, isDeadLetter: Bool = false) {
-        let place = indexOfPost(to: outbox, isAwaited: !isDeadLetter)
-        posts[place].manifest.add(message)
-        if isDeadLetter { posts[place].deadLetterBytes += outbox.byteCount(of: message) }
+        let index = indexOfPost(to: outbox, isAwaited: !isDeadLetter)
+        posts[index].manifest.add(message)
+        if isDeadLetter { posts[index].deadLetterBytes += outbox.byteCount(of: message) }
     }
 
     /// The index in `posts` of a participant's part, which is added if there is none. Dead letters go into separate
     /// parts. They do not count towards the transaction's size limit, so they are split over several parts if they are
     /// large.
     private func indexOfPost(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
-        let existingPlace = posts.lastIndex {
+        let existingIndex = posts.lastIndex {
             $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
         }
-        if let existingPlace { return existingPlace }
+        if let existingIndex { return existingIndex }
         posts.append(Post(outbox: outbox, isAwaited: isAwaited))
         return posts.count - 1
     }
@@ -496,16 +518,21 @@ final class TransactionEnd: CommitWaiter {
         if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
     }
 
+    /// Journals each participant's manifest in its outbox, and counts the parts that the commit must wait for.
     private func writePostsToOutboxes() {
-        for place in posts.indices {
+        for index in posts.indices {
             // If the transaction came from another node, do not wait for the messages that are passed on from here,
             // because that would delay the node's next transactions. Report the commit to that node as incomplete
             // instead.
-            let post = posts[place]
+            let post = posts[index]
             let isAwaited = post.isAwaited && origin == nil
-            posts[place].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
-            if isRepeated { post.outbox.repeatsUpTo = posts[place].number }
-            if isAwaited { pendingParts += 1 } else if post.isAwaited { isIncomplete = true }
+            posts[index].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
+            if isRepeated { post.outbox.repeatsUpTo = posts[index].number }
+            if isAwaited {
+                pendingParts += 1
+            } else if post.isAwaited {
+                isIncomplete = true
+            }
         }
     }
 
@@ -514,8 +541,8 @@ final class TransactionEnd: CommitWaiter {
         for part in preparation?.parts ?? [] {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
             let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
-            let place = indexOfPost(to: outbox)
-            posts[place].manifest.settle(part.name, part.settlement)
+            let index = indexOfPost(to: outbox)
+            posts[index].manifest.settle(part.name, part.settlement)
         }
     }
 
@@ -527,17 +554,18 @@ final class TransactionEnd: CommitWaiter {
         for leader in leaders { leader.wait(.commit(self)) }
     }
 
-    /// The commit has dead-lettered a message of a mirrored queue: it waits until the mirrors have dropped the message.
+    /// Called when the commit has dead-lettered a message of a mirrored queue. Makes the commit wait until the mirrors
+    /// have dropped the message.
     func awaitMirroredDeadLetter() { pendingParts += 1 }
 
-    /// A part has failed, or its outcome is unknown.
+    /// Records that a part of the commit has failed or has an unknown outcome, so that the commit ends with an error.
     func noteIncomplete() { isIncomplete = true }
 
     // MARK: After the disk
 
-    /// Returns unroutable messages to the client, then forwards the settlements, and finally commits those settlements.
-    /// Each call handles a limited number of them. Returns true if everything is done, or if it must wait until a large
-    /// body has been sent.
+    /// Does one tick's worth of the work that follows a durable commit. Returns unroutable messages to the client, then
+    /// forwards the settlements, and finally commits those settlements. The result is false if the task must be
+    /// scheduled again, and true if the work is done or must wait until a large body has been sent.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
         for _ in 0..<min(returns.count, node.sliceLimit(Limits.sliceEntries)) {
@@ -561,6 +589,7 @@ final class TransactionEnd: CommitWaiter {
         return true
     }
 
+    /// Asks each queue that was sent settlements to commit them, and counts the answers that are still to come.
     private func commitForwardedSettlements(of channel: Channel) {
         for queue in forwardedTo {
             let answersLater = queue.commit(self, of: channel)
@@ -568,23 +597,24 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
+    /// Passes a settlement on to its relayed queue or quorum queue, now that the commit is durable.
     private func forward(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
         let (delivery, settlement) = pending
         let queue = delivery.queue.takeUnretainedValue()
         guard let channel else {
+            // The client's channel has ended, so use the relay channels that `keep` held open for this purpose.
             for (relay, relayChannel) in keptChannels { _ = relay.settle(delivery, settlement, on: relayChannel) }
             return node.settle(delivery.entry, of: queue, settlement)
         }
         guard let heldDelivery = channel.unacked.settle(delivery.tag, from: .pending) else { return }
-        // The quorum queue gets this settlement through the outbox.
-        guard Preparation.finalSettlement(settlement, of: delivery) == nil else {
-            return channel.finishSettlement(settlement, of: heldDelivery)
-        }
+        // A quorum queue gets acks and discards through its outbox, so only credit and counters are updated here.
+        let isSentByOutbox = Preparation.finalSettlement(settlement, of: delivery) != nil
+        if isSentByOutbox { return channel.finishSettlement(settlement, of: heldDelivery) }
         if !queue.isLocal, !forwardedTo.contains(where: { $0 === queue }) { forwardedTo.append(queue) }
         channel.apply(settlement, to: heldDelivery)
     }
 
-    /// Commits what was settled through the relays that were kept, and closes their channels.
+    /// Closes the relay channels that `keep` held open, after committing the settlements that were sent on them.
     private func releaseRelays() {
         for (relay, relayChannel) in keptChannels { relay.closeKeptChannel(relayChannel) }
         keptChannels = []
@@ -602,6 +632,7 @@ final class TransactionEnd: CommitWaiter {
         channel.transactionEnded(self)
     }
 
+    /// Closes the channel with `PRECONDITION_FAILED`, naming `tx.commit` as the method that failed.
     private func fail(_ channel: Channel, _ text: String, in node: Node) {
         channel.currentMethod = TxCommit.id
         channel.fail(ProtocolException(.preconditionFailed, text))

@@ -8,16 +8,17 @@ internal import WarrenJournal
 /// crashes and compaction.
 final class TransactionInbox {
     private let marks: ClassicQueue
-    /// The commit that is under way: until it is durable no other begins.
+    /// The commit that is under way. No other commit begins until it is durable.
     private var applying: TransactionEnd?
     private var waiting: [TransactionEnd] = []
 
     init(_ marks: ClassicQueue) { self.marks = marks }
 
-    /// The last transaction that has been applied.
+    /// The number of the last transaction that has been applied.
     var mark: UInt64 { marks.lastSequence }
 
-    /// Lets a commit begin. Returns false while another is under way: this commit is resumed afterwards.
+    /// Returns true if `end` may begin its commit now. If another commit is under way, this returns false, and `leave`
+    /// schedules `end` again when its turn comes.
     func enter(_ end: TransactionEnd) -> Bool {
         guard applying == nil else {
             waiting.append(end)
@@ -31,6 +32,7 @@ final class TransactionInbox {
     func write(_ transaction: UInt64, in node: Node) {
         guard transaction > mark else { return }
         node.storeInternalMessage([], in: marks, as: transaction)
+        // Only the newest mark is needed.
         while marks.readyCount > 1, let olderMark = marks.removeFirst() { node.drop(olderMark, of: marks.queue) }
     }
 

@@ -5,9 +5,11 @@ internal import WarrenJournal
 extension TransactionOutbox {
     // MARK: To a node
 
-    /// Sends the steps that the relay has room for. At the home they form a single transaction.
+    /// Sends the steps from `firstStep` on to the node `home`, as far as this tick and the relay have room. After the
+    /// last step it sends `tx.commit`, so that the home applies all of them as a single transaction.
     func send(to home: UInt32, from firstStep: Int) {
         guard let (relay, channel) = connect(to: home) else {
+            // The home is unreachable. Try again later, unless the messages have no queue left to go to.
             if areTargetsDeleted { return stepsWereStored() }
             stopWaiting(for: home)
             return node.rollForward.retryLater(in: node)
@@ -30,6 +32,7 @@ extension TransactionOutbox {
         }
         guard nextStep == steps.count else { return node.rollForward.schedule(self) }
         phase = .sent
+        // The home may apply these transactions from now on, so they count as repeats if they are sent again.
         if case .end(let lastTransaction)? = steps.last { repeatsUpTo = max(repeatsUpTo, lastTransaction) }
         relay.commit(channel, for: self)
         #if PLANTED_FAULTS
@@ -45,9 +48,11 @@ extension TransactionOutbox {
             readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
             return false
         }
+        // One message on a relay can name only so many queues, so a message with more targets is sent several times.
         for start in stride(from: 0, to: message.targets.count, by: Limits.relayQueues) {
             let targets = message.targets[start..<min(start + Limits.relayQueues, message.targets.count)]
             for target in targets { if let queue = node.queue(id: target) { relay.requireMetadata(for: queue) } }
+            // The relay needs its own reference, because the message also stays in this outbox.
             node.store.memory.retain(entry.record)
             relay.outbox.append(
                 entry.record, bodyBytes: Int(entry.bodyBytes), for: Array(targets), on: channel.number,
@@ -57,7 +62,8 @@ extension TransactionOutbox {
         return true
     }
 
-    /// The relay and the channel to the home; nil while it cannot be reached.
+    /// The relay and the transactional channel to the home, which are opened if necessary. Nil while the home is
+    /// unreachable.
     private func connect(to home: UInt32) -> (relay: Relay, channel: RelayChannel)? {
         if let relay, let channel, !relay.isOver, !channel.isClosing { return (relay, channel) }
         guard let relay = node.cluster?.relays.open(for: self, to: home) else { return nil }
@@ -91,7 +97,7 @@ extension TransactionOutbox {
             // The queue is deleted, so treat the steps as done.
             return stepsWereStored()
         }
-        guard isInMemory() else { return }
+        guard loadMessages() else { return }
         phase = .sent
         queue.enqueue(for: self) { batch in
             batch.transactions { batch in
@@ -100,6 +106,7 @@ extension TransactionOutbox {
         }
     }
 
+    /// Adds a step to the command for a quorum queue. A transient message that was lost in a restart is skipped.
     private func add(_ step: Step, to batch: inout QuorumBatch) {
         switch step {
         case .settlement(let name, let how, let transaction): batch.add(transaction, settling: name, how)
@@ -114,8 +121,8 @@ extension TransactionOutbox {
         }
     }
 
-    /// Returns whether all messages to be sent are in memory. Starts reading the missing ones from disk.
-    private func isInMemory() -> Bool {
+    /// Starts reading from disk any of the steps' messages that are not in memory. Returns true if none is missing.
+    private func loadMessages() -> Bool {
         var hasAllChunks = true
         for case .message(let message, _) in steps {
             guard let entry = messages.entry(message.sequence) else { continue }
@@ -132,6 +139,7 @@ extension TransactionOutbox {
 
     /// Starts reading a message's chunks from disk if they are not in memory. Returns true if none is missing.
     private func loadChunks(of entry: QueueEntry) -> Bool {
+        // A small body has no chunks.
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
         var hasAllChunks = true
         let shape = node.store.shape(of: entry.record)

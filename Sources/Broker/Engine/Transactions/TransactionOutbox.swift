@@ -72,25 +72,29 @@ final class TransactionOutbox: CommitWaiter {
         self.node = node
     }
 
-    /// Whether everything has been handed over. The last manifest may still be there.
+    /// Whether the participant has stored everything. The newest manifest may still be here, because it is kept for its
+    /// transaction number.
     var isEmpty: Bool {
         let manifestCount = manifests.ready.count
         let areManifestsDone = manifestCount == 0 || manifests.ready[manifestCount - 1].sequence <= lastStored
         return areManifestsDone && messages.readyCount == 0
     }
 
-    // MARK: In
+    // MARK: Adding transactions
 
     /// Writes a transaction's manifest in the current commit, and returns the transaction's number. Once the commit is
-    /// durable, `markDurable` is called with it.
+    /// durable, `markDurable` is called with that number. If `isAwaited`, `end` is told when the participant has stored
+    /// the transaction.
     func post(_ manifest: OutboxManifest, of end: TransactionEnd, isAwaited: Bool) -> UInt64 {
         let number = writeManifest(manifest)
         waiting.append((number, end, isAwaited))
+        // Make `stopWaiting` look at the new transaction too.
         checkedVersion = 0
         return number
     }
 
-    /// A dead letter has been put into `messages`, outside any commit.
+    /// Called when a dead letter has been put into `messages` outside any commit. Adds it to this tick's manifest of
+    /// dead letters, which `postDeadLetters` writes later.
     func add(deadLetter message: OutboxMessage) {
         if deadLetters.bytes.isEmpty { node.rollForward.deadLettersPosted.append(self) }
         deadLetters.add(message)
@@ -110,6 +114,7 @@ final class TransactionOutbox: CommitWaiter {
         let wallMicroseconds = node.wallMilliseconds * 1_000
         let number = max(messages.lastSequence + 1, manifests.lastSequence + 1, wallMicroseconds)
         node.storeInternalMessage(manifest.bytes, in: manifests, as: number)
+        // Later messages must have sequences above this transaction's number.
         messages.lastSequence = number
         return number
     }
@@ -124,20 +129,21 @@ final class TransactionOutbox: CommitWaiter {
     func restored() {
         lastDurable = manifests.lastSequence
         lastRestored = lastDurable
+        // Any restored transaction may have been sent before the restart.
         repeatsUpTo = lastDurable
         // Transient messages are lost, but manifests still name them: their sequences must not be used again.
         messages.lastSequence = max(messages.lastSequence, manifests.lastSequence)
         node.rollForward.schedule(self)
     }
 
-    // MARK: Out
+    // MARK: Sending transactions
 
     /// Does one tick's worth of work: sends transactions, or removes those that the participant has stored.
     func proceed() {
         guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
         if steps.isEmpty {
             let hasSteps = gatherSteps()
-            guard hasSteps else { return endIfUnused() }
+            guard hasSteps else { return removeIfUnused() }
         }
         switch phase {
         case .sending(let next):
@@ -151,26 +157,27 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// Removes the outbox if its quorum queue is deleted and nothing is left to hand over.
-    private func endIfUnused() {
+    private func removeIfUnused() {
         guard isEmpty, case .queue(let id) = participant, node.quorum.queue(id) == nil else { return }
         // The last manifest was kept for its number, which no transaction needs any more.
         while !manifests.ready.isEmpty { dropFirst(of: manifests) }
         node.rollForward.remove(self)
     }
 
-    /// Collects the steps of the next durable transactions. Returns false if there are none yet.
+    /// Fills `steps` with the next durable transactions that the participant has not stored, up to the limits of one
+    /// batch. Returns false if there is nothing to send yet.
     private func gatherSteps() -> Bool {
         phase = .sending(next: 0)
         var bytes = 0
-        var place = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
-        while place < manifests.ready.count, steps.count < node.sliceLimit(Limits.rolledForwardSteps),
+        var index = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
+        while index < manifests.ready.count, steps.count < node.sliceLimit(Limits.rolledForwardSteps),
             bytes < Limits.rolledForwardBytes
         {
-            let manifest = manifests.ready[place]
+            let manifest = manifests.ready[index]
             guard manifest.sequence <= lastDurable else { break }
             guard !manifest.isCold else {
                 // Send the transactions that are in memory first.
-                if steps.isEmpty { readBack(manifests, from: place) }
+                if steps.isEmpty { readBack(manifests, from: index) }
                 break
             }
             guard let items = items(of: manifest) else {
@@ -178,7 +185,7 @@ final class TransactionOutbox: CommitWaiter {
                 return false
             }
             bytes += appendSteps(for: items, of: manifest.sequence)
-            place += 1
+            index += 1
         }
         return !steps.isEmpty
     }
@@ -201,18 +208,18 @@ final class TransactionOutbox: CommitWaiter {
     /// Discards the current steps, so that the next call of `proceed` collects them again.
     func gatherAgain() { steps = [] }
 
-    /// The entries of a manifest that is in memory; nil if they are malformed.
+    /// The entries of a manifest that is in memory; nil if they are malformed. The manifest is the body of a message.
     private func items(of manifest: QueueEntry) -> [OutboxManifest.Item]? {
         let decodedItems = node.store.withJournaledBytes(of: manifest.record) { bytes -> [OutboxManifest.Item]? in
-            MessageRecord.shape(journaled: bytes).flatMap {
-                OutboxManifest.items(bytes.dropFirst($0.bodyOffset - MessageRecord.memoryBytes))
-            }
+            guard let shape = MessageRecord.shape(journaled: bytes) else { return nil }
+            // `bodyOffset` includes the fields that exist only in memory, which these bytes lack.
+            return OutboxManifest.items(bytes.dropFirst(shape.bodyOffset - MessageRecord.memoryBytes))
         }
         return decodedItems ?? nil
     }
 
-    /// Bytes of a message and of the ids of its queues. The size of the message's header is known only while
-    /// the message is in memory.
+    /// The size in bytes of a message plus the ids of its target queues. The message's routing key and header are
+    /// counted only while it is in memory, because their size is unknown otherwise.
     func byteCount(of message: OutboxMessage) -> Int {
         let idBytes = message.targets.count * OutboxManifest.queueBytes
         guard let entry = messages.entry(message.sequence) else { return idBytes }
@@ -221,16 +228,16 @@ final class TransactionOutbox: CommitWaiter {
         return idBytes + headBytes + Int(entry.bodyBytes)
     }
 
-    /// Reads the next messages that are only on disk into memory, starting at index `place` of the queue. Sending
-    /// resumes afterwards.
-    func readBack(_ queue: ClassicQueue, from place: Int) {
+    /// Reads a limited number of a queue's cold messages into memory, starting at `firstIndex`. Sending resumes
+    /// afterwards.
+    func readBack(_ queue: ClassicQueue, from firstIndex: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
-        for place in place..<min(queue.ready.count, place + Limits.maxColdReadMessages) {
+        for index in firstIndex..<min(queue.ready.count, firstIndex + Limits.maxColdReadMessages) {
             guard bytes < Limits.maxColdReadBytes else { break }
-            guard queue.ready[place].isCold else { continue }
-            coldEntries.append(queue.ready[place])
-            bytes += Int(queue.ready[place].bodyBytes)
+            guard queue.ready[index].isCold else { continue }
+            coldEntries.append(queue.ready[index])
+            bytes += Int(queue.ready[index].bodyBytes)
         }
         isFetching = true
         queue.fetch(coldEntries) { [self] fetch in
@@ -242,7 +249,8 @@ final class TransactionOutbox: CommitWaiter {
 
     // MARK: Answers
 
-    /// A quorum queue keeps deliveries for a transaction from before the restart, and asks what became of it.
+    /// Called when the quorum queue still holds deliveries for a transaction from before this node's restart, and asks
+    /// for its outcome. The transaction is aborted unless this outbox still has its commit to send.
     func ask(about name: PreparedName) {
         if !inDoubt.contains(name) { inDoubt.append(name) }
         abortUncommitted()
@@ -252,16 +260,16 @@ final class TransactionOutbox: CommitWaiter {
     /// of them that the quorum queue still holds by then was never committed.
     private func abortUncommitted() {
         guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
-        let firstUnsentPlace = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
+        let firstUnsentIndex = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
         let hasSentAllRestored =
-            firstUnsentPlace == manifests.ready.count || manifests.ready[firstUnsentPlace].sequence > lastRestored
+            firstUnsentIndex == manifests.ready.count || manifests.ready[firstUnsentIndex].sequence > lastRestored
         guard hasSentAllRestored else { return }
         for name in inDoubt { node.quorum.queue(id)?.addCommand { $0.abort(name) } }
         inDoubt = []
     }
 
-    /// The connection to the participant is lost, or the participant has refused. Steps that it may not have stored are
-    /// sent again.
+    /// Called when the connection to the participant is lost, or the participant has refused the steps. Closes the
+    /// relay, and sends the steps again later unless the participant is known to have stored them.
     func lost() {
         relay?.close()
         relay = nil
@@ -277,7 +285,7 @@ final class TransactionOutbox: CommitWaiter {
     /// Marks the commits that have messages for mirrored queues as incomplete, after their steps had to be sent twice.
     /// If the home applied the steps the first time, it ignored the repeat. A message may then be lost, if the home
     /// stopped leading its queue before the mirrors received it.
-    private func noteUncertain() {
+    private func markMirroredCommitsIncomplete() {
         for case .message(let message, let transaction) in steps {
             let hasMirroredTarget = message.targets.contains { node.queue(id: $0)?.mirroring != nil }
             guard hasMirroredTarget else { continue }
@@ -300,29 +308,30 @@ final class TransactionOutbox: CommitWaiter {
         for end in abandonedCommits { end.partEnded(isDone: false, in: node) }
     }
 
-    /// Whether a transaction has a message for a queue that this home led when it was committed and does not lead now.
+    /// Whether a transaction has a message for a queue that `home` no longer leads. The answer is false if the
+    /// transaction's manifest is not in memory.
     private func hasNewLeader(_ transaction: UInt64, after home: UInt32) -> Bool {
         guard let manifest = manifests.entry(transaction), !manifest.isCold else { return false }
-        return (items(of: manifest) ?? []).contains { item in
-            guard case .message(let message) = item else { return false }
-            return message.targets.contains { id in
-                guard let queue = node.queue(id: id) else { return false }
-                return queue.home?.node != home
+        for case .message(let message) in items(of: manifest) ?? [] {
+            for id in message.targets {
+                if let queue = node.queue(id: id), queue.home?.node != home { return true }
             }
         }
+        return false
     }
 
-    /// The participant has answered: `isDone` if all that it was sent is durable there.
+    /// Called when the participant has answered. `isDone` is true if everything that it was sent is durable there.
     func partEnded(isDone: Bool, in node: Node) {
         guard case .sent = phase else { return }
         guard isDone else { return lost() }
         stepsWereStored()
     }
 
-    /// The participant has stored all current steps, or does not exist any more.
+    /// Called when the participant has stored all current steps, or does not exist any more. Schedules the removal of
+    /// the messages from this outbox, and notifies the commits that waited for them.
     func stepsWereStored() {
         guard case .end(let lastTransaction)? = steps.last else { return }
-        if isUncertain { noteUncertain() }
+        if isUncertain { markMirroredCommitsIncomplete() }
         isUncertain = false
         lastStored = lastTransaction
         phase = .settling(next: 0)
@@ -341,6 +350,7 @@ final class TransactionOutbox: CommitWaiter {
         for step in steps[first..<end] {
             // Transient messages are gone after a restart.
             guard case .message(let message, _) = step, messages.entry(message.sequence) != nil else { continue }
+            // Messages can be removed only from the front, so each waits in the set until it gets there.
             settledSequences.insert(message.sequence)
             while let head = messages.firstEntry, settledSequences.remove(head.sequence) != nil {
                 dropFirst(of: messages)
@@ -359,6 +369,7 @@ final class TransactionOutbox: CommitWaiter {
     /// records the last transaction number.
     private func removeStoredManifests() {
         while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= lastStored {
+            // Stop if one of this transaction's messages is still here. Their sequences are below the manifest's.
             if let oldestMessage = messages.firstEntry, oldestMessage.sequence <= manifest.sequence { return }
             dropFirst(of: manifests)
         }

@@ -16,8 +16,8 @@ extension Node {
     /// Bit 62 is always set, and the shift by 8 bits leaves each run a range of 256 incarnations.
     var firstReplacementIncarnation: UInt64 { 1 << 62 | incarnation << 8 }
 
-    /// The replica on this node that a message is addressed to, which is started now if necessary; nil if there is
-    /// none.
+    /// Returns the replica that a Raft message is addressed to, and starts it first if it is a new member. Returns nil
+    /// if there is none. If the addressed member is lost or was replaced, the sender is told so.
     func replica(for message: RaftMessage) -> RaftReplica? {
         guard message.to.node == number else { return nil }
         let replica = replicas[message.group]
@@ -41,6 +41,7 @@ extension Node {
             // A queue's member must not start while `storedGroups` is held, because the Raft records recovered from the
             // journal have not been assigned to their queues yet.
             let replacesMember = replica != nil
+            // The members that a queue was declared with have incarnation 0, and are not started by a message.
             let wasAddedLater = message.to.incarnation > 0
             if replacesMember || wasAddedLater { begin(queue, as: message.to) }
         }
@@ -53,6 +54,7 @@ extension Node {
             return member.incarnation >= firstReplacementIncarnation
                 && member.incarnation > replica.group.member.incarnation
         }
+        // A quorum queue's working member gives way to a later one. The metadata's working member never does.
         return replica.group.id != RaftRecord.metadata && member > replica.group.member
     }
 
@@ -61,11 +63,10 @@ extension Node {
         let currentIncarnation = replica.group.member.incarnation
         let wantedIncarnation =
             replica.isLost ? max(firstReplacementIncarnation, currentIncarnation + 1) : currentIncarnation
+        // A replacement must have a higher incarnation than the member that it replaces.
         guard message.to.incarnation < wantedIncarnation else { return }
-        cluster?.send(
-            MemberLoss(member: message.to.incarnation, wanted: wantedIncarnation).encoded(), .memberLost,
-            group: message.group,
-            to: message.from.node)
+        let loss = MemberLoss(member: message.to.incarnation, wanted: wantedIncarnation)
+        cluster?.send(loss.encoded(), .memberLost, group: message.group, to: message.from.node)
     }
 }
 

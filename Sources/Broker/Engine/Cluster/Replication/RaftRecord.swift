@@ -49,8 +49,9 @@ enum RaftRecord {
     /// The length of an entry's header: index, term, kind and size.
     private static let entryBytes = 8 + 8 + 1 + 4
 
-    /// Writes a `raftWrite` straight into the journal. Pass `member` only if earlier records do not already identify
-    /// the member.
+    /// Appends a `raftWrite` record to the journal, in the layout that is shown above. `entries` replace the stored
+    /// entries from `firstIndex` on, and `hardState` is nil if it has not changed. Pass `member` only if earlier
+    /// records do not already identify the member.
     static func append(
         group: UInt64, of member: MemberID? = nil, _ extraFlags: WriteFlags = [], hardState: HardState?,
         firstIndex: UInt64,
@@ -60,7 +61,9 @@ enum RaftRecord {
         if hardState != nil { flags.insert(.hardState) }
         if hardState?.vote != nil { flags.insert(.vote) }
         if member != nil { flags.insert(.member) }
-        var size = writeBytes + (member == nil ? 0 : memberBytes) + (hardState == nil ? 0 : hardStateBytes)
+        var size = writeBytes
+        if member != nil { size += memberBytes }
+        if hardState != nil { size += hardStateBytes }
         for entry in entries { size += entryBytes + entry.payload.bytes.count }
         var writer = ByteWriter(journal.append(kind: RecordKind.raftWrite.rawValue, byteCount: size), count: size)
         writer.write(group)
@@ -122,6 +125,7 @@ enum RaftRecord {
         }
     }
 
+    /// Encodes a `raftSnapshot` record for the piece of a snapshot that begins at `offset`.
     private static func encode(
         group: UInt64, _ mark: SnapshotMark, offset: Int, isLast: Bool, _ piece: ArraySlice<UInt8>
     ) -> [UInt8] {
@@ -146,12 +150,13 @@ enum RaftRecord {
 struct StoredGroups {
     private(set) var groups: [UInt64: StoredGroup] = [:]
 
-    /// Whether the records are on hold: they must not be used yet, and their segments must not be removed.
+    /// Whether the records wait for the node to learn which quorum queues exist. Until then they must not be used, and
+    /// their segments must not be removed.
     var isHeld = false
     /// Whether damaged parts of the journal were skipped, so that records of any group may be missing.
     var isSalvaged = false
 
-    /// Reads a `raftWrite` of a segment; false if it is malformed.
+    /// Replays a `raftWrite` record from a journal segment into its group. Returns false if the record is malformed.
     mutating func applyWrite(_ payload: UnsafeRawBufferPointer, in segment: UInt64) -> Bool {
         guard let group = payload.firstNumber else { return false }
         return groups[group, default: StoredGroup()].applyWrite(payload, in: segment)
@@ -188,8 +193,10 @@ struct StoredGroup {
     func member(on node: UInt32) -> MemberID? {
         let loggedMemberships = entries.filter { $0.kind == .membership }.compactMap { Membership(entry: $0) }
         let memberships = [snapshot?.mark.membership].compactMap { $0 } + loggedMemberships
+        // Without a recorded membership, the group still has the members that it began with.
         guard let latestMembership = memberships.last else { return namedMember ?? MemberID(node: node) }
         guard let namedMember else {
+            // The records do not say whose they are, so they belong to the member that the group has on this node.
             return (latestMembership.voters + latestMembership.learners).last { $0.node == node }
         }
         // Being absent from the latest membership does not prove removal, because a new member's log may not yet
@@ -209,21 +216,23 @@ struct StoredGroup {
         hardState == HardState() && snapshot == nil && entries.isEmpty && namedMember == nil && !isLost
     }
 
-    /// Reads a `raftWrite` of a segment; false if it is malformed.
+    /// Replays a `raftWrite` record from a journal segment: updates the hard state, and replaces the log from the
+    /// record's first index on. Returns false if the record is malformed.
     mutating func applyWrite(_ payload: UnsafeRawBufferPointer, in segment: UInt64) -> Bool {
         var reader = ByteReader(payload)
         // The first field is the group's number, which the caller has already read.
-        guard reader.uint64() != nil, let bits = reader.uint8(), let first = reader.uint64() else {
+        guard reader.uint64() != nil, let bits = reader.uint8(), let firstIndex = reader.uint64() else {
             return false
         }
         let flags = RaftRecord.WriteFlags(rawValue: bits)
         if flags.contains(.othersTold) {
+            // Such a record only clears this flag, and must leave the log as it is.
             areOthersLost = false
             return true
         }
         guard applyFlaggedFields(flags, from: &reader) else { return false }
-        truncateLog(from: first)
-        if segments.last?.segment != segment { segments.append((segment, first)) }
+        truncateLog(from: firstIndex)
+        if segments.last?.segment != segment { segments.append((segment, firstIndex)) }
         return appendEntries(from: &reader)
     }
 
@@ -252,9 +261,11 @@ struct StoredGroup {
     /// Removes the entries from index `first` on, which a new write replaces.
     private mutating func truncateLog(from first: UInt64) {
         // Search from the end, because the log may be very long and usually nothing is removed.
-        let keptEntryCount = entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0
+        let lastKeptEntry = entries.lastIndex { $0.index < first } ?? -1
+        let keptEntryCount = lastKeptEntry + 1
         entries.removeLast(entries.count - keptEntryCount)
-        let keptSegmentCount = segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0
+        let lastKeptSegment = segments.lastIndex { $0.first < first } ?? -1
+        let keptSegmentCount = lastKeptSegment + 1
         segments.removeLast(segments.count - keptSegmentCount)
     }
 
@@ -270,7 +281,8 @@ struct StoredGroup {
         return true
     }
 
-    /// Reads a `raftSnapshot`; false if it is malformed.
+    /// Adds the piece in a `raftSnapshot` record to `partialSnapshot`, which becomes `snapshot` with its last piece.
+    /// Returns false if the record is malformed.
     mutating func applySnapshot(_ payload: UnsafeRawBufferPointer) -> Bool {
         var reader = ByteReader(payload)
         // The first field is the group's number, which the caller has already read.
@@ -299,8 +311,8 @@ struct StoredGroup {
     /// missing.
     func state(beginning membership: Membership) throws(GroupUnreadable) -> StoredState {
         let base = snapshot?.mark ?? .beginning(membership)
-        // Pass on the entries even if a snapshot from the leader has made them obsolete, so that the member overwrites
-        // them in the journal too. Otherwise the next start would discard them together with the valid entries that
+        // Include even the entries that a snapshot from the leader has made obsolete. The member then overwrites them
+        // in the journal. If they stayed there, the next start would discard them together with the valid entries that
         // follow the snapshot.
         let state = StoredState(hardState: hardState, snapshot: base, entries: entries)
         guard let damage = state.damage else { return state }
@@ -326,6 +338,8 @@ struct GroupUnreadable: Error {
 }
 
 extension ByteReader {
+    /// Reads a member's node and incarnation; nil if too few bytes are left. The incarnation has 8 bytes if `isLong`,
+    /// and otherwise 4, as earlier versions wrote it.
     fileprivate mutating func member(isLong: Bool) -> MemberID? {
         guard let node = uint32(), let incarnation = isLong ? uint64() : uint32().map({ UInt64($0) }) else {
             return nil

@@ -3,6 +3,7 @@ internal import WarrenRaft
 
 /// A group's writes and snapshots as records of the node's journal.
 extension RaftReplica {
+    /// Appends a write of the Raft group to the journal. `handleDurable` is called once it is on the disk.
     func journal(_ write: RaftWrite, _ entries: ArraySlice<RaftEntry>) {
         node.store.appendRecords {
             RaftRecord.append(
@@ -35,6 +36,7 @@ extension RaftReplica {
     /// Handles a write or a snapshot of the group that has become durable.
     func handleDurable(_ event: RaftDurability) {
         guard let machine, !isLost, !hasEnded else {
+            // The member has gone while the disk was writing, so nothing is left to do but to stop waiting.
             isSnapshotPending = false
             isInstalling = false
             return
@@ -43,11 +45,12 @@ extension RaftReplica {
         case .written(let ticket): markDurable(upTo: ticket)
         case .taken(let index, let bytes):
             isSnapshotPending = false
-            guard index > snapshots.last?.index ?? 0 else { return }
+            let newestIndex = snapshots.last?.index ?? 0
+            guard index > newestIndex else { return }
             snapshots.append((index, bytes))
             group.snapshotTaken(at: index, keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
             forgetOldSnapshots()
-            node.quorum.activity &+= 1
+            noteMemoryChanged()
         case .arrived(let mark, let bytes): install(mark, bytes, in: machine)
         }
         wake()
@@ -63,9 +66,13 @@ extension RaftReplica {
         group.dropCovered(keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
         forgetOldSnapshots()
         let hasFreedMemory = group.basePosition != oldBasePosition || snapshots.count != oldSnapshotCount
-        if hasFreedMemory { node.quorum.activity &+= 1 }
+        if hasFreedMemory { noteMemoryChanged() }
     }
 
+    /// Makes the node measure the memory of its quorum queues again, which it only does after some activity.
+    private func noteMemoryChanged() { node.quorum.activity &+= 1 }
+
+    /// Frees all snapshots but the newest, except those that are still being sent to a follower.
     private func forgetOldSnapshots() {
         guard let newestIndex = snapshots.last?.index else { return }
         snapshots.removeAll { $0.index < newestIndex && !group.isSnapshotNeeded(at: $0.index) }
@@ -83,19 +90,23 @@ extension RaftReplica {
         guard !hasPendingOutput else { return }
         // A lost member writes only one small record, so it needs no room.
         guard isLost || hasRoom || node.store.space.mayCopy(neededBytes) else { return }
-        let floor = node.store.openSegment()
+        // Once the state has been rewritten, the group needs no segment before the current one.
+        let newFloor = node.store.openSegment()
         guard !isLost else {
             journalLoss()
-            return self.floor = floor
+            floor = newFloor
+            return
         }
         let appliedIndex = group.appliedIndex
         journalHardStateAndEntries(after: appliedIndex)
         // If nothing has been applied yet, the record above is the whole state.
-        guard appliedIndex > 0, let term = group.term(at: appliedIndex), let machine else { return self.floor = floor }
-        snapshotInProgress = SnapshotWriting(
-            mark: SnapshotMark(
-                position: LogPosition(index: appliedIndex, term: term), membership: group.membership(at: appliedIndex)),
-            slices: machine.snapshot(at: appliedIndex), floor: floor)
+        guard appliedIndex > 0, let term = group.term(at: appliedIndex), let machine else {
+            floor = newFloor
+            return
+        }
+        let mark = SnapshotMark(
+            position: LogPosition(index: appliedIndex, term: term), membership: group.membership(at: appliedIndex))
+        snapshotInProgress = SnapshotWriting(mark: mark, slices: machine.snapshot(at: appliedIndex), floor: newFloor)
         // Stop applying entries, because all parts of the snapshot must show the state at `appliedIndex`, even those
         // written in later ticks.
         group.setApplyingHeld(true)
@@ -109,18 +120,20 @@ extension RaftReplica {
         node.store.appendRecords { journal in
             let endIndex = max(group.lastPosition.index, appliedIndex) + 1
             let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
+            // A member that was added later must be named again, because the record that named it may be removed.
+            let addedMember = group.member.incarnation > 0 ? group.member : nil
             RaftRecord.append(
-                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, othersLostFlag,
+                group: group.id, of: addedMember, othersLostFlag,
                 hardState: group.hardState, firstIndex: appliedIndex + 1, unappliedEntries, to: &journal)
         }
     }
 
-    /// Writes the next part of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
-    /// keep the disk busy all the time, and this group applies nothing until the snapshot is complete. So the snapshot
-    /// continues on a busy disk too, but with fewer bytes in flight.
+    /// Writes the next part of the snapshot in progress, unless too many of its bytes still wait for the disk. A busy
+    /// disk lowers that limit but does not stop the snapshot, because the group applies nothing until it is complete.
     func continueSnapshot() {
         guard var progress = snapshotInProgress else { return }
-        if progress.end <= node.store.journal.durable { progress.durable = progress.journaled }
+        let areEarlierPartsDurable = progress.end <= node.store.journal.durable
+        if areEarlierPartsDurable { progress.durable = progress.journaled }
         let maxPendingBytes = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
         guard progress.journaled - progress.durable < maxPendingBytes else { return }
         // Make `progress` the only owner of the bytes, so that appending to them does not trigger a copy.
@@ -131,8 +144,11 @@ extension RaftReplica {
                 group: group.id, progress.mark, progress.bytes, from: &progress.journaled, isWhole: isWhole, to: &$0)
         }
         progress.end = node.store.journal.appended
-        guard isWhole else { return snapshotInProgress = progress }
-        finishSnapshot(progress)
+        if isWhole {
+            finishSnapshot(progress)
+        } else {
+            snapshotInProgress = progress
+        }
     }
 
     /// Resumes applying entries after the last part of a snapshot has been written, and waits for the snapshot to
@@ -154,6 +170,8 @@ extension RaftReplica {
 
     // MARK: Sending
 
+    /// Gives the group the piece of a snapshot that it wants to send to a follower. Does nothing if that snapshot is no
+    /// longer kept.
     func supplySnapshotPiece(_ request: SnapshotRead) {
         // order-free: `snapshots` is an array.
         guard let snapshot = snapshots.first(where: { $0.index == request.index }),
@@ -167,6 +185,8 @@ extension RaftReplica {
 
     // MARK: Receiving
 
+    /// Collects a piece of the leader's snapshot. After the last piece, the whole snapshot is written to the journal,
+    /// and `install` is called once it is durable.
     func receive(_ piece: SnapshotPiece) {
         if piece.offset == 0 { incomingSnapshot.removeAll(keepingCapacity: true) }
         incomingSnapshot += piece.payload.bytes
@@ -183,6 +203,7 @@ extension RaftReplica {
         incomingSnapshot = []
     }
 
+    /// Replaces the machine's state with the leader's snapshot, which is durable by now, and tells the group.
     private func install(_ mark: SnapshotMark, _ bytes: [UInt8], in machine: any ReplicatedMachine) {
         do throws(SnapshotUnreadable) {
             try machine.install(bytes)
@@ -193,7 +214,7 @@ extension RaftReplica {
         isInstalling = false
         snapshots = [(mark.position.index, bytes)]
         group.snapshotInstalled(mark, now: node.now.nanoseconds, into: &output)
-        node.quorum.activity &+= 1
+        noteMemoryChanged()
     }
 }
 

@@ -104,7 +104,7 @@ final class RaftReplica {
     }
 
     var isLeader: Bool { group.role == .leader }
-    /// About how many bytes of the journal the group needs.
+    /// About how many bytes it takes to rewrite the group in the journal: a snapshot and the entries not yet applied.
     var neededBytes: Int {
         let unappliedEntries = Int(clamping: group.lastPosition.index - group.appliedIndex)
         return (machine?.snapshotBytes ?? 0) + unappliedEntries * Limits.fetchedOverhead
@@ -119,7 +119,7 @@ final class RaftReplica {
         snapshots.reduce(snapshotInProgress?.bytes.count ?? 0) { $0 + $1.bytes.count }
     }
 
-    /// Marks the member here as lost.
+    /// Marks the member here as lost, frees its log and snapshots, and records the loss in the journal.
     func markLost() {
         isLost = true
         snapshotInProgress = nil
@@ -134,6 +134,7 @@ final class RaftReplica {
     /// Notes that the replica has work to do.
     func wake() { node.replicas.wake(self) }
 
+    /// Passes a message from another member to the Raft group. A lost member ignores it.
     func step(_ message: RaftMessage) {
         guard !isLost else { return }
         group.step(message, now: node.now.nanoseconds, into: &output)
@@ -176,8 +177,8 @@ final class RaftReplica {
         wake()
     }
 
-    /// Makes a learner a voter once it has caught up. If a learner replaces a member that has lost its data, that
-    /// member is removed first.
+    /// Makes a learner a voter; the group refuses this until the learner has caught up. If the learner replaces a
+    /// member that has lost its data, that member is removed instead, and a later call promotes the learner.
     func promoteLearners() {
         let membership = group.membership
         for learner in membership.learners {
@@ -213,7 +214,7 @@ final class RaftReplica {
         wake()
     }
 
-    /// When a tick is due even if nothing happens, in nanoseconds.
+    /// When `advance` must be called even if nothing happens, in nanoseconds; 0 if there is work to do right now.
     var nextDeadline: UInt64? {
         let hasWorkNow = persistedTicket > reportedTicket || group.needsFlush || !output.isEmpty
         if hasWorkNow { return 0 }
@@ -224,7 +225,8 @@ final class RaftReplica {
 
     // MARK: Ticks
 
-    /// Does the work that is due.
+    /// Tells the group about durable writes and expired timers, carries out what it asks for, and then continues or
+    /// begins a snapshot if one is needed.
     func advance() {
         guard let machine else { return }
         let now = node.now.nanoseconds
@@ -240,6 +242,7 @@ final class RaftReplica {
             group.flush(now: now, into: &output)
             guard !output.isEmpty else { break }
             carryOutOutput(for: machine)
+            // Carrying out the output may have ended this member, for example by applying its removal.
             guard !hasEnded, !isLost else { return }
         }
         if snapshotInProgress != nil { continueSnapshot() } else if machine.isLogTooLong(group) { writeSnapshot() }

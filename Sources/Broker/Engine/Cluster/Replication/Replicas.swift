@@ -34,11 +34,12 @@ final class Replicas {
 
     func add(_ replica: RaftReplica) {
         byGroup[replica.group.id] = replica
-        let place = all.firstIndex { $0.group.id > replica.group.id } ?? all.count
-        all.insert(replica, at: place)
+        let position = all.firstIndex { $0.group.id > replica.group.id } ?? all.count
+        all.insert(replica, at: position)
         wake(replica)
     }
 
+    /// Ends a replica. Its alarms stay in the heap, where they are ignored, until enough have piled up to rebuild it.
     func remove(_ replica: RaftReplica) {
         replica.hasEnded = true
         byGroup[replica.group.id] = nil
@@ -49,10 +50,14 @@ final class Replicas {
 
     private func forgetStaleAlarms() {
         staleAlarms = 0
-        alarms = Heap(
-            all.flatMap { replica in replica.alarms.map { Alarm(deadline: $0, group: replica.group.id) } })
+        var liveAlarms: [Alarm] = []
+        for replica in all {
+            for deadline in replica.alarms { liveAlarms.append(Alarm(deadline: deadline, group: replica.group.id)) }
+        }
+        alarms = Heap(liveAlarms)
     }
 
+    /// Notes that a replica has work to do, so that the next `advance` visits it.
     @inline(__always)
     func wake(_ replica: RaftReplica) {
         guard !replica.isAwake, !replica.isLost else { return }
@@ -77,7 +82,7 @@ final class Replicas {
     /// The incarnation of a node; nil if it cannot be reached.
     func incarnation(of peer: UInt32) -> UInt64? { incarnations[peer] }
 
-    /// When a tick is due even if nothing happens, in nanoseconds.
+    /// When a tick is due even if nothing happens, in nanoseconds; 0 if a replica has work to do right now.
     var nextDeadline: UInt64? { awake.isEmpty ? alarms.min?.deadline : 0 }
 
     /// Advances the replicas that have work to do or whose deadline has passed.
@@ -97,6 +102,7 @@ final class Replicas {
     private func wakeReplicasWithDueAlarms(now: UInt64) {
         while let alarm = alarms.min, alarm.deadline <= now {
             _ = alarms.popMin()
+            // Skip an alarm whose replica has been removed or replaced since.
             guard let replica = byGroup[alarm.group], replica.alarms.last == alarm.deadline else { continue }
             replica.alarms.removeLast()
             wake(replica)
@@ -126,7 +132,9 @@ final class Replicas {
     func rewrite(through segment: UInt64, freeing bytes: Int) {
         let blockingReplicas = all.filter { $0.floor <= segment }
         let totalBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }
-        guard let node = blockingReplicas.first?.node, bytes > totalBytes * Limits.snapshotGain else { return }
+        guard let node = blockingReplicas.first?.node else { return }
+        let isWorthwhile = bytes > totalBytes * Limits.snapshotGain
+        guard isWorthwhile else { return }
         // Small snapshots are written even on a nearly full disk, which would otherwise stay full.
         let areSmall = totalBytes < node.configuration.segmentBytes / 4
         var availableBytes = areSmall ? Int.max : node.store.space.roomForCopies

@@ -20,6 +20,7 @@ package final class TimelineRecorder {
     /// Publishes of a watched queue that are confirmed once the journal is durable up to a position.
     private struct Waiting {
         let position: JournalPosition
+        /// The queue's index in `watches`.
         let watch: Int
         var count: Int
     }
@@ -42,28 +43,28 @@ package final class TimelineRecorder {
     func begin() {
         waiting = []
         leader = nil
-        for place in watches.indices {
-            watches[place].number = nil
-            watches[place].leader = nil
+        for index in watches.indices {
+            watches[index].number = nil
+            watches[index].leader = nil
         }
     }
 
     /// Records the numeric id of a newly declared queue, if that queue is watched.
     func declared(_ number: UInt64, vhost: String, name: String) {
         guard isWatching else { return }
-        let place = watches.firstIndex { $0.id.name.exact == name.exact && $0.id.vhost.exact == vhost.exact }
-        if let place { watches[place].number = number }
+        let index = watches.firstIndex { $0.id.name.exact == name.exact && $0.id.vhost.exact == vhost.exact }
+        if let index { watches[index].number = number }
     }
 
     /// Records that `count` publishes to a queue have been confirmed to clients.
     package func confirmed(queue number: UInt64, count: Int, at now: Instant) {
-        guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
-        watches[place].confirms.add(count, at: now)
+        guard let index = watches.firstIndex(where: { $0.number == number }) else { return }
+        watches[index].confirms.add(count, at: now)
     }
 
-    /// The ids of the queues that are watched.
+    /// The numeric ids of those `candidates` that are watched.
     func watched(of candidates: [Queue]) -> [UInt64] {
-        candidates.map(\.id).filter { id in watches.contains { $0.number == id } }
+        candidates.map(\.id).filter { id in watches.contains { watch in watch.number == id } }
     }
 
     /// Records a publish in confirm mode. Its confirm is counted now, or when the journal is durable if the publish
@@ -71,24 +72,24 @@ package final class TimelineRecorder {
     func published(to queues: [Queue], _ outcome: PublishOutcome, in node: Node) {
         guard outcome != .refused else { return }
         for queue in queues {
-            guard let place = watches.firstIndex(where: { $0.number == queue.id }) else { continue }
+            guard let index = watches.firstIndex(where: { $0.number == queue.id }) else { continue }
             guard outcome == .mustBeDurable else {
-                watches[place].confirms.add(1, at: node.now)
+                watches[index].confirms.add(1, at: node.now)
                 continue
             }
-            addWaitingPublish(watch: place, until: node.store.journal.appended)
+            addWaitingPublish(watch: index, until: node.store.journal.appended)
         }
     }
 
     /// Notes a publish to a watched queue that is confirmed once the journal is durable up to `position`.
-    private func addWaitingPublish(watch place: Int, until position: JournalPosition) {
-        // Publishes of one batch are confirmed together.
-        if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == place,
+    private func addWaitingPublish(watch index: Int, until position: JournalPosition) {
+        // Share the last entry if it is for the same queue and already waits for this position or a later one.
+        if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == index,
             waiting[lastIndex].position >= position
         {
             waiting[lastIndex].count += 1
         } else {
-            waiting.append(Waiting(position: position, watch: place, count: 1))
+            waiting.append(Waiting(position: position, watch: index, count: 1))
         }
     }
 
@@ -112,9 +113,10 @@ package final class TimelineRecorder {
 
     /// Records a change of the metadata leader. A nil `name` means that there is no leader. Only the new leader records
     /// its election, because the others may learn of it much later.
-    func metadataLeader(_ name: String?, isSelf: Bool, term: UInt64, at now: Instant) {
+    func recordMetadataLeader(_ name: String?, isSelf: Bool, term: UInt64, at now: Instant) {
         if let name {
-            guard leader?.name != name || leader?.term != term else { return }
+            let isAlreadyKnown = leader?.name == name && leader?.term == term
+            guard !isAlreadyKnown else { return }
             leader = (name, term)
             if isSelf { recordMetadataEvent(.leaderElected, name, term, now) }
         } else if let lostLeader = leader {
@@ -131,15 +133,16 @@ package final class TimelineRecorder {
                 text: "of the metadata"))
     }
 
-    /// Records a change of a quorum queue's leader. A nil `name` means that there is no leader. `waiting` counts the
-    /// publishes of this node's clients that wait for the queue.
-    func queueLeader(
+    /// Records a change of a watched quorum queue's leader. A nil `name` means that there is no leader. Every node
+    /// records a lost leader, but only the new leader (`isSelf`) records its election. `waiting` counts the publishes
+    /// of this node's clients that wait for the queue.
+    func recordQueueLeader(
         of number: UInt64, _ name: String?, isSelf: Bool, term: UInt64, waiting: @autoclosure () -> Int, at now: Instant
     ) {
-        guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
-        let id = watches[place].id
-        let previousLeader = watches[place].leader
-        watches[place].leader = name
+        guard let index = watches.firstIndex(where: { $0.number == number }) else { return }
+        let id = watches[index].id
+        let previousLeader = watches[index].leader
+        watches[index].leader = name
         if let name {
             guard isSelf else { return }
             note(
@@ -155,7 +158,7 @@ package final class TimelineRecorder {
     }
 
     /// Records that a quorum queue's member on the node `name` has caught up with the leader.
-    func caughtUp(_ name: String, with number: UInt64, at now: Instant) {
+    func recordCatchUp(on name: String, queue number: UInt64, at now: Instant) {
         guard let watch = watches.first(where: { $0.number == number }) else { return }
         note(
             ClusterTimeline.Event(
@@ -178,10 +181,12 @@ package final class TimelineRecorder {
         for id in ids.prefix(ClusterTimeline.watchedMax) {
             var watch = watches.first { $0.id == id } ?? Watch(id: id)
             watch.number = node?.topology.virtualHosts[id.vhost]?.queuesByName[id.name]?.id
-            watch.leader = watch.number.flatMap { node?.quorum.member($0)?.leader }.flatMap { node?.nodeName($0) }
+            let leaderNode = watch.number.flatMap { node?.quorum.member($0)?.leader }
+            watch.leader = leaderNode.flatMap { node?.nodeName($0) }
             newWatches.append(watch)
         }
         watches = newWatches
+        // The waiting publishes refer to indexes in the old `watches`.
         waiting = []
         isWatching = !newWatches.isEmpty
     }
@@ -189,8 +194,7 @@ package final class TimelineRecorder {
     /// The events from `start` to `now`, and the confirms of each watched queue in buckets over the same time.
     package func reading(from start: Instant, to now: Instant) -> TimelineReading {
         TimelineReading(
-            // No events after `now`: all nodes are read up to the same moment, so that what several nodes saw can be
-            // merged.
+            // Later events are left out, so that the readings of all nodes end at the same moment and can be merged.
             events: events.filter { $0.event.at >= start.milliseconds && $0.event.at <= now.milliseconds },
             confirms: watches.map { ($0.id, $0.confirms.counts(from: start, to: now)) })
     }
@@ -220,27 +224,28 @@ extension Instant {
 }
 
 extension MetadataGroup {
-    /// Puts a change of the leader on the timeline.
-    func record(_ leader: MemberID?, term: UInt64) {
+    /// Puts a change of the leader on the timeline, and reports it as an event if this node is the new leader.
+    func recordLeaderChange(to leader: MemberID?, term: UInt64) {
         if leader?.node == configuration.node { node.report(.leadsMetadata) }
         let name = leader.flatMap { member -> String? in
             // Node numbers start at 1.
             let index = Int(member.node) - 1
             return configuration.names.indices.contains(index) ? configuration.names[index] : nil
         }
-        configuration.recorder?.metadataLeader(
+        configuration.recorder?.recordMetadataLeader(
             name, isSelf: leader?.node == configuration.node, term: term, at: node.now)
     }
 }
 
 extension Node {
-    /// Puts a change of a quorum queue's leader on the timeline.
+    /// Puts a change of a quorum queue's leader on the timeline, and reports it as an event if this node is the new
+    /// leader.
     func noteLeader(of member: QuorumMember) {
         if member.replica.isLeader, let queue = quorum.queue(member.queue)?.queue {
             report(.leadsQueue(name: queue.name, vhost: queue.virtualHost.name))
         }
         guard let recorder, recorder.isWatching else { return }
-        recorder.queueLeader(
+        recorder.recordQueueLeader(
             of: member.queue, member.leader.map(nodeName), isSelf: member.leader == number,
             term: member.replica.group.term, waiting: quorum.queue(member.queue)?.waitingPublishes ?? 0, at: now)
     }
@@ -248,6 +253,6 @@ extension Node {
     /// Records on the timeline that the member on `peer` has caught up. Only the leader calls this.
     func noteCaughtUp(_ peer: UInt32, of member: QuorumMember) {
         guard let recorder, recorder.isWatching else { return }
-        recorder.caughtUp(nodeName(peer), with: member.queue, at: now)
+        recorder.recordCatchUp(on: nodeName(peer), queue: member.queue, at: now)
     }
 }

@@ -18,6 +18,7 @@ struct MessageCounters {
 
     func plus(_ others: MessageCounters) -> MessageCounters { combined(others, &+) }
 
+    /// Applies `combine` to each counter and its counterpart in `others`.
     private func combined(
         _ others: MessageCounters, _ combine: (UInt64, UInt64) -> UInt64
     ) -> MessageCounters {
@@ -31,6 +32,7 @@ struct MessageCounters {
             dropUnroutable: combine(dropUnroutable, others.dropUnroutable))
     }
 
+    /// All deliveries and gets, with or without acks (RabbitMQ's `deliver_get`).
     var deliverGet: UInt64 { deliver &+ deliverNoAck &+ get &+ getNoAck }
 }
 
@@ -54,7 +56,8 @@ struct CounterSamples<Counters> {
         lastSampledAt = now
     }
 
-    /// A counter's present value with its growth per second between the two samples; no rate before there are two.
+    /// Pairs a counter's present `value` with its growth per second between the two samples. `field` selects that
+    /// counter in a sample. There is no rate before there are two samples.
     func measured(_ value: UInt64, _ field: (Counters) -> UInt64) -> Measured {
         let rate = seconds > 0 ? Double(field(last) &- field(previousSample)) / seconds : nil
         return Measured(Int(clamping: value), rate: rate)
@@ -93,7 +96,8 @@ struct QueueGrowth {
         last = (ready, unacked)
     }
 
-    /// Adds the growth rates to a queue's description. Does nothing until there are two samples.
+    /// Adds the growth rates to a queue's description. `seconds` is the time between the two samples; while it is 0,
+    /// there is no second sample yet and nothing is added.
     func describe(in info: inout QueueInfo, seconds: Double) {
         guard seconds > 0 else { return }
         info.messagesDetails = RateDetails(rate: Double(change.ready + change.unacked) / seconds)

@@ -30,6 +30,7 @@ struct QueueSums {
 
 /// Describes a node's objects for RabbitMQ's management API.
 extension Node {
+    /// This node's part of the overview. The caller collects `sums`, because visiting all queues takes several ticks.
     func overview(_ sums: QueueSums) -> Overview {
         var overview = Overview()
         overview.node = configuration.name
@@ -59,7 +60,8 @@ extension Node {
         info.memUsed = memoryInUse
         info.memLimit = configuration.memoryLimit
         info.diskFree = alarms.diskFree
-        info.diskFreeLimit = alarms.diskFree.map { _ in configuration.diskFreeLimit * configuration.nodesOnDisk }
+        // `diskFree` is for the whole disk, so report the limit for all the nodes that share it.
+        info.diskFreeLimit = alarms.diskFree == nil ? nil : configuration.diskFreeLimit * configuration.nodesOnDisk
         info.diskFreeAlarm = alarms.isDiskShort || storageFailure != nil
         info.memAlarm = alarms.isMemoryShort
         info.uptime = Int(clamping: now.milliseconds(since: startedAt))
@@ -102,9 +104,11 @@ extension Node {
         }
         info.arguments = queue.settings.arguments.json
         let policy = queue.policy
+        // The name is empty if no ordinary policy is known to match, for example if only an operator policy does.
         info.policy = policy.flatMap { $0.name.isEmpty ? nil : $0.name }
         info.operatorPolicy = policy?.operatorName
         info.effectivePolicyDefinition = policy?.definition.json ?? [:]
+        // The message counts are missing if the queue's contents are on another node.
         if info.messages != nil { queue.growth.describe(in: &info, seconds: queue.samples.seconds) }
         describeMirrors(of: queue, in: &info)
         if queue.settings.isQuorum {
@@ -115,7 +119,7 @@ extension Node {
         return info
     }
 
-    /// Adds the mirrors, if the queue is mirrored.
+    /// Adds the lists of mirrors, if the queue has mirrors or a policy asks for them.
     private func describeMirrors(of queue: Queue, in info: inout QueueInfo) {
         guard let mirroring = queue.mirroring, mirroring.isMirrored || queue.mirrorPolicy != nil else { return }
         info.mirrors = mirroring.mirrors.map { nodeName($0.node) }
@@ -124,11 +128,11 @@ extension Node {
 
     /// The name of the node that hosts or leads a queue; this node's name if that is not known.
     func homeName(of queue: Queue) -> String {
-        if queue.settings.isQuorum { return quorum.member(queue.id)?.leader.map(nodeName) ?? configuration.name }
-        return queue.home.map { nodeName($0.node) } ?? configuration.name
+        let homeNumber: UInt32? = queue.settings.isQuorum ? quorum.member(queue.id)?.leader : queue.home?.node
+        return homeNumber.map(nodeName) ?? configuration.name
     }
 
-    /// The name of a node by its number; this node's name if there is no such node.
+    /// The name of the node with this number, counting from 1; this node's name if there is no such node.
     func nodeName(_ number: UInt32) -> String {
         guard let names = cluster?.configuration.names, names.indices.contains(Int(number) - 1) else {
             return configuration.name
@@ -157,6 +161,7 @@ extension Node {
         let queue: Queue = consumer.queue
         guard queue.settings.hasSingleActiveConsumer else { return true }
         if let classic = queue.classic { return classic.rotation.single === consumer }
+        // In a quorum queue, the active consumer is first in the succession. Only a node with a member knows it.
         guard let activeConsumer = queue.quorum?.member?.machine.succession.first else { return nil }
         return activeConsumer.node == number && activeConsumer.id == consumer.subscription
     }
@@ -177,6 +182,7 @@ extension Node {
         info.autoDelete = exchange.settings.isAutoDelete
         info.internal = exchange.settings.isInternal
         info.arguments = exchange.settings.arguments.json
+        // The name is empty if no policy is known to match.
         info.policy = exchange.policy(of: host.policies).flatMap { $0.name.isEmpty ? nil : $0.name }
         info.publishIn = exchange.samples.measured(exchange.counters.publishIn, \.publishIn)
         info.publishOut = exchange.samples.measured(exchange.counters.publishOut, \.publishOut)
@@ -210,7 +216,8 @@ extension Node {
         info.channelMax = Int(connection.channelMax)
         info.frameMax = Int(connection.frameMax)
         info.timeout = Int(connection.heartbeatSeconds)
-        info.connectedAt = Int(clamping: (connection.connectedAt.nanoseconds &+ configuration.clockOffset) / 1_000_000)
+        let nanosecondsSince1970 = connection.connectedAt.nanoseconds &+ configuration.clockOffset
+        info.connectedAt = Int(clamping: nanosecondsSince1970 / 1_000_000)
         info.received = connection.samples.measured(connection.byteCounts.received, \.received)
         info.sent = connection.samples.measured(connection.byteCounts.sent, \.sent)
         info.sendPending = connection.outbound.count > 0 ? 1 : 0

@@ -10,7 +10,8 @@ extension Node {
         return replica.isLeader ? .leader(term: replica.group.term) : .follower(term: replica.group.term)
     }
 
-    /// The nodes that hold a quorum queue, as far as is known here.
+    /// The numbers of the nodes that have a member of a quorum queue. If this node has no member, they come from the
+    /// queue's settings instead of its Raft group.
     func quorumHolders(of queue: Queue) -> [UInt32] {
         guard let group = quorum.member(queue.id)?.replica.group else { return queue.settings.members }
         // A lost member and its replacement are on the same node, which counts once.

@@ -3,7 +3,8 @@ internal import WarrenManagementModel
 /// Samples all counters once a second while the node is active, so that rates are ready even for the first management
 /// request.
 extension Node {
-    /// A number that changes with every counted event.
+    /// A checksum of the counters and the number of connections. If it has not changed between two samples, the node
+    /// counts as idle.
     private var activity: UInt64 {
         let messages = statistics.messages
         return messages.publish &+ messages.deliverGet &+ messages.ack &+ messages.confirm &+ messages.getEmpty
@@ -15,6 +16,7 @@ extension Node {
     var clientCounters: MessageCounters {
         var sum = statistics.ownMessages
         guard cluster != nil else { return sum }
+        // `ownMessages` already excludes the relay channels that have ended. Subtract those that are still open.
         for connection in sortedConnections where connection.isRelay {
             for channel in connection.sortedChannels { sum = sum.minus(channel.counters) }
         }
@@ -24,17 +26,20 @@ extension Node {
     /// Called at the end of a tick: sets the timer for the next sample if anything has happened.
     func noteActivity() {
         let activity = activity
-        if statistics.beginSampling(activity: activity) { watchStatistics() }
+        if statistics.beginSampling(activity: activity) { scheduleNextSample() }
     }
 
-    private func watchStatistics() {
+    private func scheduleNextSample() {
         timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.samplingMilliseconds), target: .statistics))
     }
 
+    /// Called when the sampling timer fires. Samples all counters, and sets the timer again unless the node has become
+    /// idle.
     func sampleStatistics() {
         let counters = clientCounters
         let activity = activity
-        if statistics.sample(counters, activity: activity, at: now) { watchStatistics() }
+        let needsAnotherSample = statistics.sample(counters, activity: activity, at: now)
+        if needsAnotherSample { scheduleNextSample() }
         sampleConnectionsAndChannels()
         sampleExchanges()
         sampleQueues()
@@ -56,6 +61,8 @@ extension Node {
         }
     }
 
+    /// Samples each queue's counters and length, over several ticks. A quorum queue's figures come from this node's
+    /// member, if there is one.
     private func sampleQueues() {
         visitQueues(
             { [now, quorum] queue in
@@ -71,12 +78,14 @@ extension Node {
     /// count each event, although every node of a cluster applies it, and replays it at startup.
     func countsChurn(of queue: Queue) -> Bool {
         guard isServing else { return false }
+        // A classic queue is counted by its home node, and a quorum queue by the node of its first member.
         guard queue.settings.isQuorum else { return queue.isLocal }
         let firstMember = queue.settings.members.first ?? number
         return firstMember == number
     }
 
-    /// Fills in the node's totals, including the counts of the channels and exchanges that still exist.
+    /// Fills in the node's totals since its start. `statistics` only has the counts of the channels and vhosts that
+    /// have ended, so this adds up those that still exist.
     func addTotals(to figures: inout NodeFigures) {
         var publishedWithConfirm: UInt64 = 0
         for connection in clientConnections {

@@ -24,10 +24,12 @@ struct NodeStatistics {
 
     mutating func connectionOpened() { connectionsOpened += 1 }
     mutating func channelOpened() { channelsOpened += 1 }
+    /// Keeps the count of a channel that has ended, so that the node's total does not fall.
     mutating func channelEnded(publishedWithConfirm count: UInt64) { publishedWithConfirm &+= count }
     mutating func queueDeclared() { queuesDeclared += 1 }
     mutating func queueCreated() { queuesCreated += 1 }
     mutating func queueDeleted() { queuesDeleted += 1 }
+    /// Keeps the count of a deleted vhost, so that the node's total does not fall.
     mutating func virtualHostDeleted(routed count: UInt64) { routed &+= count }
 
     /// Resets the counts of messages and queues, so that they do not include what a recovery has restored.
@@ -59,7 +61,8 @@ struct NodeStatistics {
 
     // MARK: Samples
 
-    /// Begins to sample if `activity` has changed since the last sample; returns whether a timer must be set.
+    /// Begins to sample if the node was idle and `activity`, a checksum of its counters, has changed since the last
+    /// sample. Returns whether the caller must set the sampling timer.
     mutating func beginSampling(activity: UInt64) -> Bool {
         guard !isSampling, activity != sampledActivity else { return false }
         isSampling = true

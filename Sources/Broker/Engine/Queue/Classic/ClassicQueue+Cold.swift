@@ -36,8 +36,8 @@ struct EvictionProgress {
 extension ClassicQueue {
     // MARK: Reading back
 
-    /// Returns whether the first message is in memory, and starts reading it from disk if it is not. Also loads the
-    /// following messages before consumers reach them.
+    /// Returns false if the first message cannot be used yet, because it is only on disk or the disk has failed. Starts
+    /// to read that message if necessary, and reads ahead so that consumers need not wait for the following ones.
     @inline(never)
     func prepareHead() -> Bool {
         guard let head = firstEntry else { return true }
@@ -48,7 +48,10 @@ extension ClassicQueue {
             return firstEntry?.isCold == false
         }
         reading.messagesUntilCheck -= 1
-        if isReadAheadDue(head: head), !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
+        if isReadAheadDue(head: head), !reading.isUnderWay {
+            let firstUncheckedSequence = max(head.sequence, reading.checkedUpTo + 1)
+            fetch(from: firstUncheckedSequence)
+        }
         return true
     }
 
@@ -65,8 +68,8 @@ extension ClassicQueue {
     /// `sequence` on.
     private func fetch(from sequence: UInt64) {
         let (coldEntries, bytes) = collectColdRun(from: sequence)
-        // Plan the next read for when consumers have taken half of these messages. There are fewer than `runLength` of
-        // them if they reached the byte limit.
+        // Plan the next read for when consumers have taken half of this run. The run is shorter than `runLength` if it
+        // reached the byte limit.
         let actualRunLength = bytes < Limits.maxColdReadBytes ? reading.runLength : coldEntries.count
         reading.messagesUntilCheck = actualRunLength / 2
         guard !coldEntries.isEmpty else { return }
@@ -80,8 +83,8 @@ extension ClassicQueue {
         }
     }
 
-    /// Returns the cold messages that the next disk read should load, and the total size of their bodies. Advances
-    /// `reading.checkedUpTo`.
+    /// Returns the cold messages that the next disk read should load, and the total size of their bodies. Searches
+    /// `sorted` first, and then `ready` from `sequence` on. Records in `reading.checkedUpTo` how far it has searched.
     private func collectColdRun(from sequence: UInt64) -> (entries: [QueueEntry], bytes: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
@@ -96,11 +99,11 @@ extension ClassicQueue {
         }
         let visitedAllSorted = sorted.visit(limit: reading.runLength, add)
         if visitedAllSorted {
-            var place = ready.firstPlace(from: sequence) { $0.sequence }
+            var index = ready.firstPlace(from: sequence) { $0.sequence }
             // Limit the search, because there may be very many messages that are in memory already.
-            let end = min(ready.count, place + 2 * reading.runLength)
-            while place < end, add(ready[place]) { place += 1 }
-            if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
+            let end = min(ready.count, index + 2 * reading.runLength)
+            while index < end, add(ready[index]) { index += 1 }
+            if index > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[index - 1].sequence) }
         }
         return (coldEntries, bytes)
     }
@@ -115,8 +118,8 @@ extension ClassicQueue {
         node.store.fetch(pieces) { fetch, _ in withExtendedLifetime(queue) { completed(fetch) } }
     }
 
-    /// Replaces a cold entry with the message that was read from disk, if the entry is still in the queue and still
-    /// cold.
+    /// Replaces a cold entry with its message, which is the record at `index` in `fetch`. Does nothing if the message
+    /// has left the queue, been loaded or been moved in the journal since the read began.
     func warm(_ requestedEntry: QueueEntry, from fetch: JournalFetch, _ index: Int) {
         guard !queue.isDeleted else { return }
         let isReplaced = update(requestedEntry.sequence) { [self] entry in
@@ -126,8 +129,8 @@ extension ClassicQueue {
         if isReplaced { coldReady -= 1 }
     }
 
-    /// Returns the in-memory entry of a message that was read from disk. If the read failed or found a different
-    /// record, reports a failure of the store and returns nil.
+    /// Copies a cold message, the record at `index` in `fetch`, into memory and returns its new entry. If the read
+    /// failed or found a different record, reports a failure of the store and returns nil.
     func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
         do throws(StorageError) {
             guard let warmEntry = try entryIfFound(entry, in: fetch, index) else {
@@ -141,8 +144,8 @@ extension ClassicQueue {
         }
     }
 
-    /// Returns the in-memory entry of a message that was read from disk; nil if the journal has a different record at
-    /// the message's location.
+    /// Copies a cold message, the record at `index` in `fetch`, into memory and returns its new entry. Returns nil if
+    /// that record is not this message. Throws if the read failed.
     func entryIfFound(
         _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
     ) throws(StorageError) -> QueueEntry? {
@@ -159,8 +162,10 @@ extension ClassicQueue {
 
     /// Resumes the dead-lettering and the deliveries that waited for messages to be read from disk.
     private func resumeAfterFetch() {
+        // The whole backlog is in memory, so the next backlog starts with a short read again.
         if coldReady == 0 { reading.runLength = Limits.fetchedFirst }
-        if queue.deadLetters != nil || !rejected.isEmpty, !queue.isDeleted { resumeDeadLettering() }
+        let mayHaveDeadLetters = queue.deadLetters != nil || !rejected.isEmpty
+        if mayHaveDeadLetters, !queue.isDeleted { resumeDeadLettering() }
         resumeDeliveries()
     }
 
@@ -172,8 +177,8 @@ extension ClassicQueue {
 
     // MARK: Eviction
 
-    /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Examines at most `budget`
-    /// messages. Returns whether there may be more to evict.
+    /// Frees the memory of ready messages, except for `keptBytes` at the head, writing them to the journal first if
+    /// necessary. Each message examined reduces `budget` by one. Returns true if the budget ran out.
     func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
         guard !queue.isDeleted, readyCount > 0 else { return false }
         // Share `keptBytes` among the priority levels, because the head of any level may soon be the head of the queue.
@@ -184,14 +189,15 @@ extension ClassicQueue {
         return false
     }
 
-    /// Evicts the messages of one priority level. Returns true if the budget ran out.
+    /// Writes the messages of one priority level to the journal and evicts them, except for `keptBytes` at its head.
+    /// Returns true if the budget ran out. See `EvictionProgress.lateBytes` for what makes a message late.
     private func evict(_ level: Int, keeping keptBytes: Int, _ budget: inout Int) -> Bool {
         let hasManyLateMessages = eviction[level].lateBytes > keptBytes
+        // There is nothing to do unless messages have arrived since the last complete run, or many are late.
         guard hasManyLateMessages || eviction[level].doneAt != lastSequence else { return false }
         let lastKeptSequence = lastSequenceToKeep(in: level, keptBytes: keptBytes)
         spill(level, behind: lastKeptSequence, &budget)
         let hasEvictedAll = evict(level, behind: lastKeptSequence, &budget)
-        // Once everything possible has been evicted, there is nothing to do until a message arrives.
         if hasEvictedAll { eviction[level].doneAt = lastSequence }
         guard budget > 0 else { return true }
         if hasManyLateMessages {
@@ -203,7 +209,8 @@ extension ClassicQueue {
         return false
     }
 
-    /// The sequence of the last message at the head of a level that stays in memory.
+    /// The sequence of the last message that stays in memory at the head of a priority level. Messages stay until they
+    /// fill `keptBytes`, or reach the level's share of `Limits.keptWarm` messages.
     private func lastSequenceToKeep(in level: Int, keptBytes: Int) -> UInt64 {
         var count = 0
         var bytes = 0
@@ -219,14 +226,14 @@ extension ClassicQueue {
         }
         let keptAllSorted = sorted.visit(after: lastKeptSequence, keepIfRoom)
         if keptAllSorted {
-            var place = 0
-            while place < ready.count, keepIfRoom(ready[place]) { place += 1 }
+            var index = 0
+            while index < ready.count, keepIfRoom(ready[index]) { index += 1 }
         }
         return lastKeptSequence
     }
 
-    /// Notes that a message was inserted into `sorted`, so that it is checked for eviction even if later messages
-    /// already were.
+    /// Called when a message is inserted into `sorted`, possibly at a position that eviction has already passed. Makes
+    /// sure that eviction returns to it; see `EvictionProgress.lateBytes`.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
         let level = level(of: entry)
@@ -239,10 +246,11 @@ extension ClassicQueue {
         }
     }
 
-    /// Writes messages to the journal that are not there yet, so that they can be evicted later.
+    /// Writes the messages of a level that follow `lastKeptSequence` to the journal, unless they are there already, so
+    /// that they can be evicted later. Continues where the last call stopped.
     private func spill(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) {
         _ = replace(in: level, after: max(lastKeptSequence, eviction[level].spilledUpTo)) { entry in
-            // Let the disk catch up first.
+            // Stop at this message if the budget is used up, or if the disk cannot take it now.
             guard budget > 0, !node.store.isBusy,
                 let journaledEntry = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
             else { return nil }
@@ -252,10 +260,11 @@ extension ClassicQueue {
         }
     }
 
-    /// Evicts the messages of a level that follow `lastKeptSequence`. Returns whether no message is left to be
-    /// evicted.
+    /// Frees the memory of the messages of a level that follow `lastKeptSequence`. Continues where the last call
+    /// stopped, and returns whether it reached the end of the level.
     private func evict(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) -> Bool {
         replace(in: level, after: max(lastKeptSequence, eviction[level].evictedUpTo)) { entry in
+            // Stop at this message if the budget is used up, or if the message has not reached the disk yet.
             guard budget > 0, entry.sequence <= eviction[level].spilledUpTo,
                 let evictedEntry = entry.isCold ? entry : node.store.eviction.evicted(entry)
             else { return nil }
@@ -276,11 +285,13 @@ extension ClassicQueue {
         }
         // Stopping at the first message of the next level counts as reaching the end.
         guard replacedAllSorted else { return !isInLevel }
-        var place = ready.firstPlace(from: max(sequence, eviction[level].readyEvictedUpTo) + 1) { $0.sequence }
-        while place < ready.count {
-            guard let changedEntry = change(ready[place]) else { return false }
-            ready[place] = changedEntry
-            place += 1
+        // Skip the part of `ready` that an earlier run has already evicted.
+        let lastSkippedSequence = max(sequence, eviction[level].readyEvictedUpTo)
+        var index = ready.firstPlace(from: lastSkippedSequence + 1) { $0.sequence }
+        while index < ready.count {
+            guard let changedEntry = change(ready[index]) else { return false }
+            ready[index] = changedEntry
+            index += 1
         }
         return true
     }

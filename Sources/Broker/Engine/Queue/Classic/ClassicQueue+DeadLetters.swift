@@ -25,9 +25,10 @@ extension ClassicQueue {
     /// body are missing, starts reading them from disk.
     func ensureInMemory(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
-        guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
+        let hasChunkedBody = entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes
+        guard hasChunkedBody else { return true }
         // The chunks must be in memory too: a target queue may refuse the dead letter, which is then dead-lettered
-        // again from memory. One callback is enough, because it resumes everything that waits in this queue.
+        // again from memory. Set the flag before starting a read, because the read may complete synchronously.
         let wasReading = deadLettering.isReadingChunks
         deadLettering.isReadingChunks = true
         let queue: Queue = queue
@@ -35,7 +36,9 @@ extension ClassicQueue {
             deadLettering.isReadingChunks = false
             withExtendedLifetime(queue) { resumeDeadLettering() }
         }
+        // Without a callback, no read starts. One read at a time is enough, because it resumes all work in this queue.
         let hasAllChunks = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : onChunkRead)
+        // No read was started, so restore the flag.
         if hasAllChunks { deadLettering.isReadingChunks = wasReading }
         return hasAllChunks
     }
@@ -46,6 +49,7 @@ extension ClassicQueue {
         let mayNeedDeadLetter = queue.deadLetters != nil || !node.areLimitsFinal
         guard mayNeedDeadLetter, let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
+        // Wait if the node cannot dead-letter now, or if the message belongs to a commit that a crash could still undo.
         guard node.mayDeadLetter, isCommitted(head) else {
             retryDeadLetteringLater()
             return false
@@ -55,7 +59,7 @@ extension ClassicQueue {
         return ensureInMemory(firstEntry ?? head)
     }
 
-    /// Sets a timer for dead-lettering, and for the requests that wait for it.
+    /// Sets a timer to retry dead-lettering and the requests that wait for it, unless such a timer is already set.
     func retryDeadLetteringLater() {
         guard deadLettering.retry == nil else { return }
         let deadline = node.nextDeadLetterTry
@@ -80,6 +84,7 @@ extension ClassicQueue {
     /// or messages may be dead-lettered in a cycle.
     func mustWait(toCarryOut request: NodeRequest, from origin: Origin) -> Bool {
         let deadline = node.now.advanced(milliseconds: Limits.deletionMilliseconds)
+        // A retried deletion keeps the last arrival number and the deadline of its first attempt.
         let wait = deadLettering.deletion ?? (arrival: lastArrivalToDeadLetter, deadline: deadline)
         guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {
             deadLettering.deletion = nil
@@ -91,7 +96,8 @@ extension ClassicQueue {
         return true
     }
 
-    /// Retries dead-lettering after the messages that it waited for have been read from disk.
+    /// Called when messages have been read from disk. Retries all three kinds of dead-lettering: of rejected messages,
+    /// of expired ones, and of those that exceed the length limit.
     func resumeDeadLettering() {
         guard !queue.isDeleted else { return dropRejected() }
         deadLetterRejected()
@@ -107,7 +113,8 @@ extension ClassicQueue {
         retryDeadLetteringLater()
     }
 
-    /// Dead-letters the waiting rejected messages, as far as possible.
+    /// Dead-letters the messages in `rejected`, in order. Stops at the first one that must wait for the node, for its
+    /// commit or for a disk read; a timer or the end of that read calls this function again.
     func deadLetterRejected() {
         while let entry = rejected.first {
             guard node.store.failure == nil else { return }

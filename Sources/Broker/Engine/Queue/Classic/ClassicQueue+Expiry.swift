@@ -1,8 +1,11 @@
 /// Messages that expire at the queue's head (RabbitMQ, "Time-To-Live and Expiration").
 extension ClassicQueue {
-    /// Drops expired messages at the head only: as in RabbitMQ, a message expires when it gets there. Returns false if
-    /// this tick's budget ran out or a message cannot be dead-lettered yet. The remaining messages are then dropped
-    /// later.
+    /// Drops or dead-letters the expired messages at the head. As in RabbitMQ, an expired message further back stays
+    /// until it reaches the head.
+    ///
+    /// - Parameter includingNow: Whether a message that expires at this very instant counts as expired.
+    /// - Returns: False if an expired message still blocks the head, because this tick's budget ran out or it cannot be
+    ///   dead-lettered yet. It is then dropped later.
     func dropExpired(includingNow: Bool = false) -> Bool {
         // A mirror does not expire messages, because its leader does.
         guard queue.isLocal else { return true }
@@ -37,6 +40,8 @@ extension ClassicQueue {
         return true
     }
 
+    /// Whether a consumer was already waiting when the first message arrived, and the message had not expired by then;
+    /// see `arrivalForConsumer`.
     private func wasValidOnArrivalForConsumer(expiry: UInt64) -> Bool {
         guard let arrivalForConsumer else { return false }
         return arrivalForConsumer.nanoseconds <= expiry
@@ -44,6 +49,7 @@ extension ClassicQueue {
 
     private var firstExpiry: UInt64? { firstEntry?.expiry }
 
+    /// Called when a message with an expiry time enters the queue. Turns on the expiry checks, and sets the timer.
     @inline(never)
     func noteExpiring() {
         // An internal queue holds committed messages for other nodes. They must not expire on the way.

@@ -9,9 +9,11 @@ extension ClassicQueue {
     /// The levels of the queue: one for each priority, the highest first.
     var levels: Range<Int> { 0..<Int(maxPriority) + 1 }
 
+    /// The message's priority level, which is stored in the high bits of its sequence. Level 0 is the highest priority.
     @inline(__always)
     func level(of entry: QueueEntry) -> Int { min(Int(entry.sequence >> QueueEntry.levelShift), Int(maxPriority)) }
 
+    /// Builds a sequence from its two parts: the priority level in the high bits, and the arrival number below them.
     func sequence(ofArrival arrival: UInt64, in level: Int) -> UInt64 {
         UInt64(level) << QueueEntry.levelShift | arrival
     }
@@ -24,7 +26,9 @@ extension ClassicQueue {
     @inline(never)
     func nextSequence(byPriorityOf record: RecordPosition) -> UInt64 {
         let priority = (try? ContentHeaderScan(payload: node.store.header(of: record)))?.priority ?? 0
-        return sequence(ofArrival: lastArrival + 1, in: Int(maxPriority - min(priority, maxPriority)))
+        // Lower sequences are delivered first, so the highest priority gets level 0.
+        let priorityLevel = Int(maxPriority - min(priority, maxPriority))
+        return sequence(ofArrival: lastArrival + 1, in: priorityLevel)
     }
 
     /// Computes `readyRanges` for a queue with priorities. Within a priority level, no message above `takenUpTo[level]`
@@ -36,6 +40,7 @@ extension ClassicQueue {
                 guard self.level(of: entry) == level else { return false }
                 let wasTakenBefore = entry.sequence <= takenUpTo[level]
                 if wasTakenBefore {
+                    // A requeued message gets a range of its own, because its neighbours may be unacknowledged.
                     ranges.append(entry.sequence...entry.sequence)
                     return true
                 }

@@ -27,16 +27,19 @@ extension ClassicQueue {
         if hasExpiring { _ = dropExpired() }
         budget -= max(0, readyBefore - readyCount)
         if isNotedOverLength { _ = dropHead(budget: &budget) }
+        // Once nothing is left to drop, the queue has caught up, and requests may wait for it again.
         if !mustDropHead(through: .max) { deadLettering.isBehind = false }
     }
 
     /// Postpones a request while messages that arrived before it are still to be dropped, unless it has waited too
     /// long. Returns whether it was postponed.
     private func postponeIfHeadMustBeDropped(_ pending: PendingRequest) -> Bool {
+        // A retried request keeps the last arrival number and the deadline of its first attempt.
         let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
         let shouldWait = mustDropHead(through: wait.arrival) && !deadLettering.isBehind && node.store.failure == nil
         guard shouldWait else { return false }
         guard node.now < wait.deadline else {
+            // Give up, and let later requests skip the wait too until the queue has caught up.
             deadLettering.isBehind = true
             return false
         }
@@ -46,6 +49,7 @@ extension ClassicQueue {
             // Dropping has used up this tick's budget, and continues in the next tick.
             node.submit(postponedRequest)
         } else {
+            // Dead-lettering may be blocked for longer, so retry when its timer fires.
             queue.postpone(postponedRequest)
             retryDeadLetteringLater()
         }
@@ -60,6 +64,7 @@ extension ClassicQueue {
             return .declared(queue: queue.name, messages: readyCount, consumers: queue.consumers.count)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
             if ifUnused, !queue.consumers.isEmpty {
+                // The deletion may have been waiting for dead letters. A later deletion starts a new wait.
                 deadLettering.deletion = nil
                 throw refusedDeletion("in use")
             }
@@ -72,6 +77,7 @@ extension ClassicQueue {
             return .removed(messages: count)
         case .consume(_, let consume, let prefetch): return try subscribe(consume, prefetch: prefetch, from: origin)
         case .get: return try get(request, from: origin)
+        // These requests need nothing from the queue's messages.
         case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
         }
     }
@@ -80,6 +86,10 @@ extension ClassicQueue {
         ProtocolException(.preconditionFailed, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' \(reason)")
     }
 
+    /// Creates the consumer for a `basic.consume`, unless its channel has closed meanwhile.
+    ///
+    /// - Throws: If the queue has an exclusive consumer, or if an exclusive one is requested although the queue has
+    ///   other consumers or uses single active consumer.
     private func subscribe(
         _ consume: BasicConsume, prefetch: Int, from origin: Origin
     ) throws(ProtocolException) -> NodeAnswer {
@@ -102,7 +112,9 @@ extension ClassicQueue {
         }
         guard readyCount > 0 else { return .empty }
         if let failure = node.store.failure { throw ProtocolException(.internalError, failure.description) }
-        if reading.isUnderWay || isHeldBack || deadLettering.retry != nil {
+        // The queue retries postponed requests when a disk read, a wait for the mirrors or a dead-letter pause ends.
+        let willRetryPostponed = reading.isUnderWay || isHeldBack || deadLettering.retry != nil
+        if willRetryPostponed {
             queue.postpone(request, from: origin)
         } else {
             // Dropping expired messages has used up this tick's budget. Submit the request again to reach the messages

@@ -1,6 +1,7 @@
 /// Deletion of unused queues (RabbitMQ, "Time-To-Live": queue TTL).
 extension ClassicQueue {
-    /// Restarts the `expires` countdown: the queue was declared again, read from, or lost a consumer.
+    /// Restarts the countdown after which an unused queue is deleted (`x-expires`). Called whenever the queue is used,
+    /// for example when it is declared again, is read with `basic.get`, or loses a consumer.
     func touch() {
         lastUsed = node.now
         if limits.expires != nil, queue.consumers.isEmpty { watchUse() }
@@ -14,8 +15,8 @@ extension ClassicQueue {
         return node.now.milliseconds(since: lastUsed) >= lifetime
     }
 
-    /// Returns whether the queue has been unused for longer than `expires` allows. If a check was due but the queue has
-    /// been used meanwhile, schedules the next check.
+    /// Called when a timer for `x-expires` fires. Returns whether the queue should be deleted as unused. An outdated
+    /// timer is ignored. If the queue has been used meanwhile, schedules the next check.
     func checkUnusedTimer() -> Bool {
         guard let watchedUse, watchedUse <= node.now else { return false }
         self.watchedUse = nil
@@ -24,14 +25,14 @@ extension ClassicQueue {
         return false
     }
 
-    /// Sets the time of the next check. Any timer that was set before is ignored when it fires.
+    /// Schedules the next check of whether the queue is unused. Any timer that was set before is ignored when it fires.
     func watchUse(again deadline: Instant) {
         watchedUse = deadline
         node.watchUse(of: queue, until: deadline)
     }
 
-    /// Schedules a check for the end of the countdown. Does nothing if a check is due sooner, because that check
-    /// schedules the next one.
+    /// Schedules a check for the end of the `x-expires` countdown, if that is running. Does nothing if a check is due
+    /// sooner, because that check schedules the next one.
     func watchUse() {
         guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else { return }
         let deadline = lastUsed.advanced(milliseconds: lifetime)
@@ -39,7 +40,7 @@ extension ClassicQueue {
         watchUse(again: deadline)
     }
 
-    /// The `expires` limit changed: restart the countdown.
+    /// Called when the queue's `expires` limit has changed. Restarts the countdown.
     func lifetimeChanged() {
         lastUsed = node.now
         watchUse()

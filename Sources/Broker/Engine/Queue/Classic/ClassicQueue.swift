@@ -97,7 +97,7 @@ final class ClassicQueue {
     /// Marks all messages enqueued so far as redelivered.
     func markAllRedelivered() { markedUpTo = lastArrival }
 
-    /// Marks the most recently enqueued message as redelivered.
+    /// Marks the most recently enqueued message as redelivered, and counts it as possibly delivered.
     func markLastRedelivered() {
         _ = update(lastSequence) { entry in
             var markedEntry = entry
@@ -135,10 +135,13 @@ final class ClassicQueue {
         if expiry != QueueEntry.never { noteExpiring() }
         guard !isScheduled else { return }
         schedule()
+        // The queue is scheduled only if a consumer is waiting. If this is the sole message, it goes to that consumer
+        // even with a TTL of 0.
         if isScheduled, readyCount == 1 { arrivalForConsumer = node.now }
     }
 
-    /// Puts a message back at its position.
+    /// Makes a message that was taken out of the queue ready again, at its original position. Also rechecks the length
+    /// limit and the expiry timer, and schedules deliveries.
     func putBack(_ entry: QueueEntry) {
         sorted.insert(entry)
         if let mirrorLeader { mirrorLeader.returned(entry) }
@@ -167,9 +170,9 @@ final class ClassicQueue {
         return isFull(forBodyBytes: bodyBytes)
     }
 
-    /// If the queue would refuse one more message, delivers to the waiting consumers now, which shows whether they have
-    /// credit left. `refuses` assumes that waiting consumers will empty the queue, so without this step all publishes
-    /// from one socket read would bypass the limit.
+    /// If the queue would refuse one more message, delivers to the waiting consumers now instead of later in the tick.
+    /// Consumers without credit then leave the rotation. This matters because `refuses` assumes that waiting consumers
+    /// will empty the queue, so all publishes from one socket read could otherwise bypass the limit.
     func makeRoom(forBodyBytes bodyBytes: Int) {
         guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn
@@ -179,9 +182,9 @@ final class ClassicQueue {
         if hasExpiring, rotation.activeCount == 0 { _ = dropExpired(includingNow: true) }
     }
 
-    /// Whether the oldest messages must be dropped. A queue that refuses publishes keeps them, even if commits and
-    /// requeued messages have made it longer than its limit. A mirror never drops messages itself, because its leader
-    /// does.
+    /// Whether the oldest messages must be dropped to meet the length limit. Messages of unfinished commits do not
+    /// count. Always false for a queue that rejects publishes instead, and for a mirror, whose leader does the
+    /// dropping.
     private var isOverLength: Bool {
         !limits.rejectsPublishes && queue.isLocal
             && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
@@ -219,8 +222,8 @@ final class ClassicQueue {
         }
         let areAllSortedDead = sorted.visit(limit: .max) { countIfDead($0) }
         guard areAllSortedDead else { return highestArrival }
-        var place = 0
-        while place < ready.count, countIfDead(ready[place]) { place += 1 }
+        var index = 0
+        while index < ready.count, countIfDead(ready[index]) { index += 1 }
         return highestArrival
     }
 
@@ -232,11 +235,11 @@ final class ClassicQueue {
         node.work.add(overLength: queue)
     }
 
-    /// Drops up to `budget` of the oldest messages, until the queue is within its length limit. Returns false if the
-    /// budget ran out first.
+    /// Drops or dead-letters the oldest messages until the queue is within its length limit. Each message reduces
+    /// `budget` by one. Returns false if the budget ran out first, so that the caller must call again.
     func dropHead(budget: inout Int) -> Bool {
         while isOverLength, budget > 0 {
-            // The first message cannot be dead-lettered yet. `noteLength` is called again once it can be.
+            // Stop if the first message cannot be dead-lettered yet. `noteLength` is called again once it can be.
             guard canDropHead() else { break }
             guard let entry = removeFirst() else { break }
             node.deadLetter(entry, of: queue, .maxLength)
@@ -262,14 +265,17 @@ final class ClassicQueue {
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetMarks { markedUpTo = 0 }
         #endif
+        // A client may have received this message before a restart, or from an earlier leader.
         if entry.arrival <= markedUpTo { entry.flags |= QueueEntry.redelivered }
         // Update the timer, because the new head may expire earlier than this message.
         if hasExpiring { watchHead() }
         return entry
     }
 
+    /// The ready message that is next in line; nil if there is none.
     var firstEntry: QueueEntry? { sorted.first ?? (ready.isEmpty ? nil : ready.first) }
 
+    /// Removes and returns the first ready message, even if it is cold or has expired. Deliveries use `popFirst`.
     func removeFirst() -> QueueEntry? {
         let entry: QueueEntry
         if let sortedEntry = sorted.popFirst() {
@@ -291,6 +297,7 @@ final class ClassicQueue {
         if queue.isDeleted {
             dropRejected()
         } else {
+            // The queue lives on, so its mirrors and the journal must learn of the purge.
             mirrorLeader?.purged(readyRanges) { readyCount(through: $0) }
             node.store.journalPurge(of: self)
         }
@@ -311,8 +318,8 @@ final class ClassicQueue {
         if rotation.add(consumer), !isScheduled { schedule() }
     }
 
-    /// A consumer has left the queue. If it was the single active one, the oldest consumer with the highest priority
-    /// takes over.
+    /// Called when a consumer has left the queue. Restarts the `x-expires` countdown. If it was the single active
+    /// consumer, the oldest consumer with the highest priority takes over.
     func removed(_ consumer: Consumer) {
         touch()
         let wasSingleActive = rotation.removed(consumer)
@@ -340,7 +347,9 @@ final class ClassicQueue {
         defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
         var budget = budget
+        // After a requeue, the length limit applies before any delivery, as in RabbitMQ.
         if isOverLengthByRequeue { _ = dropHead(budget: &budget) }
+        // An expired message that cannot be dropped yet blocks the head. Deliveries resume once it is gone.
         if hasExpiring, !dropExpired() { return budget }
         while budget > 0, readyCount > 0, let consumer = rotation.next() {
             // Several consumers take turns with one message each. A sole consumer gets as many as it can take.
@@ -362,10 +371,13 @@ final class ClassicQueue {
         let share = min(budget, Limits.deliveriesPerTurn)
         let unusedShare = deliver(budget: share)
         budget -= share - unusedShare
-        // Set `arrivalForConsumer` here, because `append` skips that step while the queue is scheduled.
+        // The next message will find a consumer waiting. Record that here, because `append` does not while the queue is
+        // scheduled; see `arrivalForConsumer`.
         if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
 
+    /// Delivers up to `limit` messages to one consumer, for as long as it has credit and its channel can send. Updates
+    /// the statistics, and returns the number of messages delivered.
     private func deliverRun(to consumer: Consumer, limit: Int) -> Int {
         // Each use of an unowned reference costs two atomic operations: read them once.
         let channel: Channel = consumer.channel

@@ -34,8 +34,8 @@ struct ConsumerRotation {
         return true
     }
 
-    /// The consumer whose turn it is. Consumers before it that cannot take a delivery leave the rotation until
-    /// `Queue.resume` is called for them.
+    /// Returns the consumer whose turn it is; nil if none can take a delivery. Consumers before it that are cancelled,
+    /// have no credit or whose channel cannot send are removed. `Queue.resume` adds the latter two kinds again later.
     @inline(__always)
     mutating func next() -> Consumer? {
         while let consumer = consumers.first {
@@ -45,6 +45,7 @@ struct ConsumerRotation {
                 let channel: Channel = consumer.channel
                 if channel.canTakeDelivery, consumer.hasCredit(on: channel) { return consumer }
                 consumer.isInRotation = false
+                // The connection resumes the consumer once the channel can send again.
                 if !channel.canTakeDelivery { channel.connection.noteStalled(consumer) }
             }
             consumers.removeFirst()
@@ -52,7 +53,7 @@ struct ConsumerRotation {
         return nil
     }
 
-    /// Ends the first consumer's turn.
+    /// Ends the first consumer's turn by moving it behind the other consumers of its priority.
     @inline(__always)
     mutating func advance() { if consumers.count > 1 { consumers.insertByPriority(consumers.removeFirst()) } }
 
@@ -66,7 +67,8 @@ struct ConsumerRotation {
         cancelledCount = 0
     }
 
-    /// A cancelled consumer has left its queue. Returns whether it was the single active one.
+    /// Called when a cancelled consumer has left its queue. Returns whether it was the single active consumer, in which
+    /// case the caller must choose a successor.
     mutating func removed(_ consumer: Consumer) -> Bool {
         guard single === consumer else { return false }
         single = nil

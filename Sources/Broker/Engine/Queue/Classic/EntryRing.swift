@@ -4,6 +4,7 @@
 /// tick than an empty one. A ring that never held an entry uses no memory. `Deque` takes three times as long to append
 /// and copies everything when it grows.
 struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
+    /// Shifting a position right by this many bits divides it by `blockEntries`.
     private static var shift: Int { 7 }
     private static var blockEntries: Int { 1 << shift }
     /// The maximum number of freed blocks at the front of `blocks` before the array is compacted.
@@ -33,6 +34,7 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
 
     @inline(__always)
     mutating func append(_ entry: Entry) {
+        // `slot` counts from the start of the first live block. The shift gives its block, and the mask its offset.
         let slot = head &+ count
         let block = firstBlock &+ (slot >> Self.shift)
         if block == blocks.count { addBlock() }
@@ -46,7 +48,8 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         return blocks[firstBlock][head]
     }
 
-    /// The entry at an index, counted from the first.
+    /// The entry at an index, counted from the first. The shift selects its block, and the mask its offset in the
+    /// block.
     subscript(index: Int) -> Entry {
         get {
             precondition(index >= 0 && index < count)
@@ -58,8 +61,8 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         }
     }
 
-    /// The index of the first entry whose key is at least `key`. Keys must ascend. The search is fastest if they have
-    /// no gaps.
+    /// Finds the index of the first entry whose key is at least `key` by binary search; `count` if there is none. Keys
+    /// must be strictly ascending. If they have no gaps, no search is needed.
     func firstPlace(from key: UInt64, by keyOf: (Entry) -> UInt64) -> Int {
         guard count > 0, key > keyOf(first) else { return 0 }
         var low = 1
@@ -81,6 +84,7 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
     mutating func removeFirst() {
         precondition(count > 0)
         count &-= 1
+        // An empty ring starts again at the beginning of its block.
         head = count == 0 ? 0 : head &+ 1
         if head == Self.blockEntries { dropFirstBlock() }
     }
@@ -91,6 +95,8 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         spare = nil
     }
 
+    /// Gives up the first block, whose entries have all been removed. Its pointer stays in `blocks` until most of that
+    /// array is unused, so that the other pointers rarely have to move.
     @inline(never)
     private mutating func dropFirstBlock() {
         head = 0

@@ -1,5 +1,6 @@
 /// Drops the oldest messages of queues that exceed their length limit (RabbitMQ, "Queue Length Limit").
 extension Node {
+    /// Drops as many messages as one tick allows. Queues that are not finished stay on the work list for the next tick.
     func dropOverLength() {
         var budget = sliceLimit(Limits.sliceEntries)
         for queue in work.dequeueOverLength() {
@@ -8,7 +9,8 @@ extension Node {
                 continue
             }
             guard !queue.isDeleted, let classic = queue.stored else { continue }
-            // Dead letters may have arrived after this tick's deliveries, and a consumer may be waiting for them.
+            // Deliver before dropping: dead letters may have arrived after this tick's deliveries, and a waiting
+            // consumer should get them instead.
             classic.deliverWaiting(budget: &budget)
             let isFinished = classic.dropHead(budget: &budget)
             if !isFinished { work.add(overLength: queue) }

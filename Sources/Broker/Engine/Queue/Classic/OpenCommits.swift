@@ -6,7 +6,7 @@ struct OpenCommits {
     private struct Part {
         let commit: UInt64
         /// The arrival number of the commit's first message in this queue.
-        let first: UInt64
+        let firstArrival: UInt64
         var count = 0
         var bytes = 0
     }
@@ -20,34 +20,37 @@ struct OpenCommits {
 
     /// The arrival number of the oldest uncommitted message, or `.max` if there is none. All earlier messages are
     /// committed.
-    var firstArrival: UInt64 { parts.first?.first ?? .max }
+    var firstArrival: UInt64 { parts.first?.firstArrival ?? .max }
 
-    /// Counts a message; returns whether it is the commit's first one in this queue.
+    /// Counts a message that a commit is putting into the queue. `arrival` is the message's arrival number. Returns
+    /// whether it is the commit's first message in this queue.
     mutating func add(_ arrival: UInt64, bodyBytes: Int, of commit: UInt64) -> Bool {
-        let existingPlace = parts.firstIndex { $0.commit == commit }
-        if existingPlace == nil { parts.append(Part(commit: commit, first: arrival)) }
-        let place = existingPlace ?? parts.count - 1
-        parts[place].count += 1
-        parts[place].bytes += bodyBytes
+        let existingIndex = parts.firstIndex { $0.commit == commit }
+        if existingIndex == nil { parts.append(Part(commit: commit, firstArrival: arrival)) }
+        let index = existingIndex ?? parts.count - 1
+        parts[index].count += 1
+        parts[index].bytes += bodyBytes
         count += 1
         bytes += bodyBytes
-        return existingPlace == nil
+        return existingIndex == nil
     }
 
     /// Stops counting the messages of a commit that has completed.
     mutating func end(_ commit: UInt64) {
-        guard let place = parts.firstIndex(where: { $0.commit == commit }) else { return }
-        let part = parts.remove(at: place)
+        guard let index = parts.firstIndex(where: { $0.commit == commit }) else { return }
+        let part = parts.remove(at: index)
         count -= part.count
         bytes -= part.bytes
     }
 }
 
 extension ClassicQueue {
-    /// Whether a message of this queue is certainly committed.
+    /// Whether a message is certainly committed, because it arrived before the first message of every unfinished
+    /// commit.
     func isCommitted(_ entry: QueueEntry) -> Bool { entry.arrival < openCommits.firstArrival }
 
-    /// A commit that has put messages into this queue is complete.
+    /// Called when a commit that has put messages into this queue is complete. These messages now count towards the
+    /// length limit, so the limit is checked again.
     func committed(_ number: UInt64) {
         openCommits.end(number)
         noteLength()

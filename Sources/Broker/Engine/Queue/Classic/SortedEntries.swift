@@ -36,13 +36,13 @@ struct SortedEntries: ~Copyable {
 
     var first: QueueEntry? { count > 0 ? blocks[firstBlock].entries[blocks[firstBlock].start] : nil }
 
-    /// Puts an entry into its place.
+    /// Inserts an entry in the order of sequences. An entry that sorts after all others is simply appended.
     mutating func insert(_ entry: QueueEntry) {
         count += 1
         guard firstBlock < blocks.count, let lastBlock = blocks.last, entry.sequence < lastBlock.lastSequence else {
             return append(entry)
         }
-        insert(entry, into: block(for: entry.sequence))
+        insert(entry, into: blockIndex(for: entry.sequence))
     }
 
     private mutating func append(_ entry: QueueEntry) {
@@ -54,8 +54,9 @@ struct SortedEntries: ~Copyable {
         blocks[lastIndex].end += 1
     }
 
-    /// The first block that ends at or after this sequence. The caller makes sure that there is one.
-    private func block(for sequence: UInt64) -> Int {
+    /// The index of the first block that ends at or after this sequence, by binary search. The caller makes sure that
+    /// there is such a block.
+    private func blockIndex(for sequence: UInt64) -> Int {
         var low = firstBlock
         var high = blocks.count - 1
         while low < high {
@@ -65,6 +66,7 @@ struct SortedEntries: ~Copyable {
         return low
     }
 
+    /// Inserts an entry at its sorted position in the block at `index`. A full block is split first.
     private mutating func insert(_ entry: QueueEntry, into index: Int) {
         var index = index
         let isFull = blocks[index].start == 0 && blocks[index].end == Self.capacity
@@ -82,12 +84,14 @@ struct SortedEntries: ~Copyable {
             blocks[index].start = start - 1
             entries[position - 1] = entry
         } else {
+            // There is room only at the back: move the larger entries there.
             for slot in stride(from: blocks[index].end, to: position, by: -1) { entries[slot] = entries[slot - 1] }
             entries[position] = entry
             blocks[index].end += 1
         }
     }
 
+    /// Moves the upper half of a full block into a new block, which follows it.
     private mutating func split(_ index: Int) {
         let half = Self.capacity / 2
         var upperBlock = Block(entries: .allocate(capacity: Self.capacity))
@@ -98,43 +102,46 @@ struct SortedEntries: ~Copyable {
     }
 
     func entry(_ sequence: UInt64) -> QueueEntry? {
-        place(of: sequence).map { blocks[$0.block].entries[$0.slot] }
+        position(of: sequence).map { blocks[$0.block].entries[$0.slot] }
     }
 
     /// Replaces the entry that has this sequence with the result of `change`, which must keep the sequence. Returns
     /// false if there is no such entry or `change` returns nil.
     func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
-        guard let place = place(of: sequence), let changedEntry = change(blocks[place.block].entries[place.slot]) else {
+        guard let position = position(of: sequence),
+            let changedEntry = change(blocks[position.block].entries[position.slot])
+        else {
             return false
         }
-        blocks[place.block].entries[place.slot] = changedEntry
+        blocks[position.block].entries[position.slot] = changedEntry
         return true
     }
 
-    private func place(of sequence: UInt64) -> (block: Int, slot: Int)? {
+    /// The index of an entry's block, and its slot in that block; nil if no entry has this sequence.
+    private func position(of sequence: UInt64) -> (block: Int, slot: Int)? {
         guard count > 0, let lastBlock = blocks.last, sequence <= lastBlock.lastSequence else { return nil }
-        let index = block(for: sequence)
+        let index = blockIndex(for: sequence)
         for slot in blocks[index].start..<blocks[index].end where blocks[index].entries[slot].sequence == sequence {
             return (index, slot)
         }
         return nil
     }
 
-    /// Takes out the entry of a sequence.
+    /// Removes and returns the entry that has this sequence; nil if there is none.
     mutating func remove(_ sequence: UInt64) -> QueueEntry? {
-        guard let place = place(of: sequence) else { return nil }
-        let entry = blocks[place.block].entries[place.slot]
-        if place.block == firstBlock, place.slot == blocks[firstBlock].start { return popFirst() }
+        guard let position = position(of: sequence) else { return nil }
+        let entry = blocks[position.block].entries[position.slot]
+        if position.block == firstBlock, position.slot == blocks[firstBlock].start { return popFirst() }
         count -= 1
-        let entries = blocks[place.block].entries
-        let end = blocks[place.block].end
+        let entries = blocks[position.block].entries
+        let end = blocks[position.block].end
         // Close the gap by moving the later entries forward.
-        (entries + place.slot).update(from: entries + place.slot + 1, count: end - place.slot - 1)
-        blocks[place.block].end = end - 1
-        let isBlockEmpty = blocks[place.block].start == blocks[place.block].end
+        (entries + position.slot).update(from: entries + position.slot + 1, count: end - position.slot - 1)
+        blocks[position.block].end = end - 1
+        let isBlockEmpty = blocks[position.block].start == blocks[position.block].end
         if isBlockEmpty {
             entries.deallocate()
-            blocks.remove(at: place.block)
+            blocks.remove(at: position.block)
         }
         return entry
     }
@@ -156,14 +163,15 @@ struct SortedEntries: ~Copyable {
     /// Visits the entries after `sequence` in order. Stops and returns false as soon as `visit` returns false.
     @discardableResult
     func visit(after sequence: UInt64, _ visit: (QueueEntry) -> Bool) -> Bool {
-        replace(after: sequence) { visit($0) ? $0 : nil }
+        // Replacing each entry with itself changes nothing, and nil stops the iteration.
+        replace(after: sequence) { entry in visit(entry) ? entry : nil }
     }
 
     /// Replaces the entries after `sequence` with the results of `change`, in order. Stops and returns false as soon as
     /// `change` returns nil.
     func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         guard count > 0, let lastBlock = blocks.last, sequence < lastBlock.lastSequence else { return true }
-        for block in blocks[self.block(for: sequence)...] {
+        for block in blocks[blockIndex(for: sequence)...] {
             for slot in block.start..<block.end where block.entries[slot].sequence > sequence {
                 guard let changedEntry = change(block.entries[slot]) else { return false }
                 block.entries[slot] = changedEntry

@@ -45,8 +45,8 @@ struct DeadLetterTarget: Hashable {
             guard case .bytes(let name) = value else {
                 throw ProtocolException(
                     .preconditionFailed,
-                    "invalid type '\(value.erlangType)' for arg '\(Self.exchangeArgument)' in queue '\(queue)' in vhost "
-                        + "'\(virtualHost)'")
+                    "invalid type '\(value.erlangType)' for arg '\(Self.exchangeArgument)' in queue '\(queue)' "
+                        + "in vhost '\(virtualHost)'")
             }
             exchange = name
         }
@@ -61,7 +61,10 @@ struct DeadLetterTarget: Hashable {
         self.routingKey = routingKey
     }
 
-    /// Exchange and routing key as `basic.publish` would carry them; nil if one is longer than 255 bytes.
+    /// Encodes the dead letter's exchange and routing key as two short strings, as in `basic.publish`. Returns nil if
+    /// either is longer than 255 bytes.
+    ///
+    /// - Parameter routingKey: The message's own key, which is used if the target has none.
     func key(for routingKey: UnsafeRawBufferPointer) -> [UInt8]? {
         let key = self.routingKey ?? Array(routingKey)
         guard exchange.count <= UInt8.max, key.count <= UInt8.max else { return nil }
@@ -78,10 +81,15 @@ struct DeathHeader {
     let blindCopies: [[UInt8]]
     private let deaths: [FieldTable]
 
-    private static let list = "x-death"
+    private static let deathsHeader = "x-death"
 
     /// Adds an `x-death` entry to a content header's payload. Returns nil if the header is malformed or would no longer
     /// fit into a frame.
+    ///
+    /// - Parameters:
+    ///   - key: The exchange and routing keys with which the message was published.
+    ///   - seconds: The time of the death, in seconds since 1970.
+    ///   - keepsCopies: Whether the dead letter is also routed by the message's `CC` and `BCC` keys.
     init?(
         _ header: UnsafeRawBufferPointer, key: PublishMethod, queue: String, reason: DeathReason, seconds: UInt64,
         keepsCopies: Bool
@@ -123,18 +131,22 @@ struct DeathHeader {
     /// message cycles).
     func isCycle(_ queue: String) -> Bool {
         let name = FieldValue.string(queue)
-        guard let place = deaths.firstIndex(where: { $0["queue"] == name }) else { return false }
+        guard let latestDeathInQueue = deaths.firstIndex(where: { $0["queue"] == name }) else { return false }
         let rejected = FieldValue.string(DeathReason.rejected.rawValue)
-        return deaths[...place].allSatisfy { $0["reason"] != rejected }
+        // The list has the most recent death first.
+        return deaths[...latestDeathInQueue].allSatisfy { $0["reason"] != rejected }
     }
 
     // MARK: The list of deaths
 
-    /// Keeps the list as RabbitMQ 3.10 does: the last death first, one entry per queue and reason, with a count and the
-    /// time of the first such death. Each new death reverses the order of the older entries.
+    /// Records a death in `x-death`, and returns the new list of deaths. The very first death also sets the
+    /// `x-first-death-*` headers.
+    ///
+    /// The list is kept as in RabbitMQ 3.10: the most recent death first, and one entry for each queue and reason, with
+    /// a count and the time of the first such death. Each new death reverses the order of the older entries.
     private static func add(_ death: FieldTable, to headers: inout FieldTable) -> [FieldTable] {
         var deaths: [FieldTable]
-        switch headers[list] {
+        switch headers[deathsHeader] {
         case .array(let values)?:
             deaths = merging(death, into: values)
         case nil:
@@ -146,18 +158,18 @@ struct DeathHeader {
             // Some clients publish a received message again with its headers turned into text. Start a new list.
             deaths = [death]
         }
-        headers[list] = .array(deaths.map { .table($0) })
+        headers[deathsHeader] = .array(deaths.map { .table($0) })
         headers.sort()
         return deaths
     }
 
-    /// The list of deaths with a new one in front. A death with the same queue and reason is counted up and moved there
-    /// instead.
+    /// Returns the `x-death` list `values` with a new death in front. If the list already has an entry with the same
+    /// queue and reason, that entry moves to the front instead, and its count goes up by one.
     private static func merging(_ death: FieldTable, into values: [FieldValue]) -> [FieldTable] {
         var otherDeaths = grouped(values)
         var death = death
-        if let place = otherDeaths.firstIndex(where: { haveSameQueueAndReason($0, death) }) {
-            death = otherDeaths.remove(at: place)
+        if let index = otherDeaths.firstIndex(where: { haveSameQueueAndReason($0, death) }) {
+            death = otherDeaths.remove(at: index)
             death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
         }
         death.sort()
@@ -168,31 +180,32 @@ struct DeathHeader {
         left["queue"] == right["queue"] && left["reason"] == right["reason"]
     }
 
-    /// Merges deaths with the same queue and reason, and reverses their order as RabbitMQ does. Values that are not
-    /// tables are dropped.
+    /// Keeps the first entry for each queue and reason, and reverses the order of the entries as RabbitMQ does. A kept
+    /// entry that has no `count` gets the number of entries that it stands for. Values that are not tables are dropped,
+    /// and a single entry is returned as it is.
     private static func grouped(_ values: [FieldValue]) -> [FieldTable] {
-        struct Name: Hashable {
+        struct QueueAndReason: Hashable {
             let queue: FieldValue?
             let reason: FieldValue?
         }
         var tables: [FieldTable] = []
         for case .table(let table) in values { tables.append(table) }
         guard tables.count > 1 else { return tables }
-        var groupIndices: [Name: Int] = [:]
+        var groupIndices: [QueueAndReason: Int] = [:]
         var counts: [Int64] = []
         var groups: [FieldTable] = []
         for table in tables {
-            let name = Name(queue: table["queue"], reason: table["reason"])
-            if let place = groupIndices[name] {
-                counts[place] += 1
+            let key = QueueAndReason(queue: table["queue"], reason: table["reason"])
+            if let index = groupIndices[key] {
+                counts[index] += 1
             } else {
-                groupIndices[name] = groups.count
+                groupIndices[key] = groups.count
                 groups.append(table)
                 counts.append(1)
             }
         }
-        for place in groups.indices where groups[place]["count"] == nil {
-            groups[place]["count"] = .int64(counts[place])
+        for index in groups.indices where groups[index]["count"] == nil {
+            groups[index]["count"] = .int64(counts[index])
         }
         return groups.reversed()
     }

@@ -11,6 +11,7 @@ struct RefusedMessage {
 
 /// The dead-lettering budget of a tick, and the work that waits for the next one.
 struct DeadLetterTurn {
+    /// How many more messages, and how many more bytes, may be dead-lettered in this tick.
     var messages = Limits.deadLettersPerTick
     var bytes = Limits.deadLetterBytesPerTick
     /// Nesting depth: a queue can refuse a dead letter, which is then dead-lettered itself.
@@ -19,11 +20,12 @@ struct DeadLetterTurn {
     /// Whether a task is scheduled that dead-letters the messages in `refused`.
     var isServingRefused = false
 
-    /// Work that waits for the disk or other nodes to catch up.
+    /// Work that waits for the disk or other nodes to catch up. Each closure returns whether it has finished.
     var waiting: [(Node) -> Bool] = []
 
     var isTickFull: Bool { messages <= 0 || bytes <= 0 }
 
+    /// Resets the budget at the start of a tick.
     mutating func begin(messages: Int) {
         self.messages = messages
         bytes = Limits.deadLetterBytesPerTick
@@ -46,21 +48,29 @@ extension Node {
         return !cluster.relays.isControlBackedUp
     }
 
-    /// When to check again whether messages may be dropped or dead-lettered.
+    /// When to check again whether messages may be dropped or dead-lettered. The pause depends on what is being waited
+    /// for.
     var nextDeadLetterTry: Instant {
         guard isServing, !policyRollout.isImporting(at: now) else {
+            // Catching up with the cluster or importing definitions may take long, so check less often.
             return now.advanced(milliseconds: Limits.heldLimitsMilliseconds)
         }
-        return Instant(nanoseconds: now.nanoseconds + (deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds))
+        // The next tick has a fresh budget, so a full tick needs only the shortest possible pause.
+        let pauseNanoseconds: UInt64 = deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds
+        return Instant(nanoseconds: now.nanoseconds + pauseNanoseconds)
     }
 
     /// Runs `work` once dead-lettering is allowed again, and keeps retrying it until it returns true.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
+        // If this tick's budget is used up, try again as a task. Otherwise wait for a timer, which all waiting work
+        // shares.
         guard !deadLetters.isTickFull else { return scheduleTask(.control { $0.runDeadLetterWork(work) }) }
         if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
         deadLetters.waiting.append(work)
     }
 
+    /// Runs `work` once, and schedules it again if it is unfinished. Always returns true, which ends the task that
+    /// called this function.
     private func runDeadLetterWork(_ work: @escaping (Node) -> Bool) -> Bool {
         // During shutdown unfinished work is dropped.
         if !work(self), !isShuttingDown { whenMayDeadLetter(work) }
@@ -76,6 +86,9 @@ extension Node {
 
     /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. In that case the
     /// message must be in memory; see `ClassicQueue.ensureInMemory`.
+    ///
+    /// The mirrors of a queue keep the message until its dead letter is safely stored, so their leader is given the
+    /// dead letter to wait for.
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaitedLetter: Publish?
         if let target = queue.deadLetters, !entry.isCold {
@@ -96,16 +109,19 @@ extension Node {
         return store.memory.references(to: entry.record) == 1 && !hasOtherCommits
     }
 
-    /// Handles a message that a client rejected without requeueing.
+    /// Dead-letters a message that a client rejected without requeueing, now or as soon as that is possible. The
+    /// message is dropped if the queue has no dead-letter exchange.
     func reject(_ entry: QueueEntry, of queue: Queue) {
         // While the policies are not settled, the queue may still turn out to have a dead-letter exchange.
         let mayGetTarget = committing == nil && !areLimitsFinal && !queue.isDeleted
-        guard queue.deadLetters != nil || mayGetTarget, let classic = queue.classic else {
+        let mayHaveTarget = queue.deadLetters != nil || mayGetTarget
+        guard mayHaveTarget, let classic = queue.classic else {
             return drop(entry, of: queue)
         }
         // A commit cannot postpone dead-lettering, because the dead letter must be journaled together with the commit.
         let isInCommit = committing != nil
-        guard isInCommit || canDeadLetterNow(entry, of: classic), classic.ensureInMemory(entry) else {
+        let isAllowedNow = isInCommit || canDeadLetterNow(entry, of: classic)
+        guard isAllowedNow, classic.ensureInMemory(entry) else {
             return classic.deadLetterLater(entry)
         }
         deadLetter(entry, of: queue, .rejected)
@@ -137,7 +153,8 @@ extension Node {
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
-        scheduleTask(.control { $0.runDeadLetterWork { $0.deadLetterRefused() } })
+        let work: (Node) -> Bool = { node in node.deadLetterPostponedRefusals() }
+        scheduleTask(.control { node in node.runDeadLetterWork(work) })
     }
 
     /// Whether a refused message must be dead-lettered at once. That is so during a commit, and if the message is
@@ -152,13 +169,14 @@ extension Node {
     }
 
     /// Dead-letters the refused messages that are waiting, as far as possible. Returns whether none is left.
-    private func deadLetterRefused() -> Bool {
+    private func deadLetterPostponedRefusals() -> Bool {
         // Refused messages that are still waiting when the node stops are lost, so shutdown gets an extra budget. That
         // budget is limited, because queues may keep refusing each other's messages.
         var shutdownBudget = isShuttingDown ? Limits.refusedDeadLetters : 0
         while mayDeadLetter || shutdownBudget > 0, let message = deadLetters.refused.first {
             shutdownBudget -= 1
-            // If another queue has the message too, its chunks may have left memory meanwhile.
+            // If another queue has the message too, its chunks may have left memory meanwhile. Passing a callback
+            // starts reading them back. A shutdown cannot wait for that, so it drops the message.
             let isInMemory = store.bodies.hasChunks(of: message.record, ready: isShuttingDown ? nil : { _ in })
             guard isInMemory || isShuttingDown else { return false }
             deadLetters.refused.removeFirst()
@@ -174,8 +192,13 @@ extension Node {
 
     // MARK: One message
 
-    /// Publishes a message as a dead letter. If `isAwaited` is set and a queue takes the dead letter, returns it with a
-    /// retained record. Otherwise returns nil.
+    /// Publishes a copy of a message as a dead letter. Does nothing if the dead letter cannot be built or routed.
+    ///
+    /// - Parameters:
+    ///   - movingChunks: Whether the chunks of a large body are moved to the dead letter instead of being copied.
+    ///   - isAwaited: Whether the caller needs the dead letter, to wait until it is safely stored.
+    /// - Returns: The published dead letter if `isAwaited` is set, otherwise nil. The caller owns one reference to its
+    ///   record.
     private func publishDeadLetter(
         _ record: RecordPosition, of queue: Queue, to target: DeadLetterTarget, _ reason: DeathReason,
         movingChunks: Bool, isAwaited: Bool
@@ -215,21 +238,22 @@ extension Node {
     ///
     /// - Parameters:
     ///   - message: The message in the format of the queue's log.
-    ///   - keeps: Receives the queues that the dead letter would go to, and returns whether it must stay in the quorum
-    ///     queue for now.
+    ///   - mustKeep: Receives the queues that the dead letter would go to, and returns whether it must stay in the
+    ///     quorum queue for now.
     func deadLetter(
         ofDropped message: UnsafeRawBufferPointer, by queue: Queue, to target: DeadLetterTarget,
-        _ reason: DeathReason, keeps: ([Queue]) -> Bool
+        _ reason: DeathReason, mustKeep: ([Queue]) -> Bool
     ) -> Dropped {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return .gone }
         // The offsets in `shape` assume a record in memory, which has extra fields in front of the journaled bytes.
         let start = base - MessageRecord.memoryBytes
         let hasExchange = queue.virtualHost.exchanges[String(decoding: target.exchange, as: UTF8.self)] != nil
-        if !hasExchange, keeps([]) { return .kept }
+        // A missing exchange counts as having no target queues.
+        if !hasExchange, mustKeep([]) { return .kept }
         // Do not keep a dead letter that cannot be encoded, because it would wait forever.
         guard let letter = rewriteAsDeadLetter(start, shape, of: queue, to: target, reason) else { return .gone }
-        guard !keeps(letter.queues) else { return .kept }
+        guard !mustKeep(letter.queues) else { return .kept }
         guard letter.isRouted else { return .gone }
         let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: newRecord)
@@ -244,8 +268,8 @@ extension Node {
         let queues: [Queue]
         let isPersistent: Bool
 
-        /// An unroutable dead letter is not counted, as in RabbitMQ: the counter of unroutable messages is meant to
-        /// reveal publishers' mistakes.
+        /// Whether the dead letter goes to any queue or direct reply-to address. If not, it is dropped without being
+        /// counted as unroutable, as in RabbitMQ, because that counter is meant to reveal publishers' mistakes.
         var isRouted: Bool { !queues.isEmpty || !route.replies.isEmpty }
 
         func publish(_ record: RecordPosition, bodyBytes: Int) -> Publish {
@@ -254,8 +278,8 @@ extension Node {
         }
     }
 
-    /// Rewrites and routes a message as a dead letter. Returns nil if the exchange does not exist or the dead letter
-    /// cannot be encoded.
+    /// Rewrites and routes a message as a dead letter, and charges it to the tick's budget. Returns nil if the virtual
+    /// host or the exchange does not exist, or if the dead letter cannot be encoded.
     private func rewriteAsDeadLetter(
         _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
@@ -266,8 +290,8 @@ extension Node {
         deadLetters.bytes -= shape.bodyBytes + shape.headerBytes
         let oldKey = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)
-        // A virtual host that is being deleted dead-letters nothing.
-        guard topology.virtualHosts[queue.virtualHost.name] === queue.virtualHost,
+        let isVirtualHostDeleted = topology.virtualHosts[queue.virtualHost.name] !== queue.virtualHost
+        guard !isVirtualHostDeleted,
             let originalPublish = PublishMethod(key: oldKey),
             let scan = try? ContentHeaderScan(payload: oldHeader),
             let key = target.key(for: originalPublish.routingKey),
@@ -291,7 +315,8 @@ extension Node {
             isPersistent: scan.deliveryMode == persistentDeliveryMode)
     }
 
-    /// The queues that a dead letter is routed to, without those that would close a cycle.
+    /// The queues that a dead letter is routed to, without those that would close a cycle. A rejection by a client
+    /// never counts as a cycle; see `DeathHeader.isCycle`.
     private func targetQueues(of route: CachedRoute, header: DeathHeader, _ reason: DeathReason) -> [Queue] {
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }

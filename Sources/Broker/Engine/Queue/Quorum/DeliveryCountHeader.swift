@@ -3,8 +3,13 @@ internal import WarrenBasics
 internal import WarrenJournal
 
 extension MessageStore {
-    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count` if `count` is set.
-    /// Returns nil if the bytes are malformed. The caller owns one reference to the new record.
+    /// Copies a message that a quorum queue has delivered into a new record in memory. The caller owns one reference to
+    /// the record.
+    ///
+    /// - Parameters:
+    ///   - message: The message in the format of the journal.
+    ///   - count: The value for an `x-delivery-count` header; nil leaves the headers as they are.
+    /// - Returns: The record and the size of its body, or nil if the bytes are malformed.
     func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32?) -> (
         record: RecordPosition, bodyBytes: Int
     )? {
@@ -35,7 +40,6 @@ extension MessageStore {
         storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: record)
         return (record, shape.bodyBytes)
     }
-
 }
 
 /// A content header's payload with `x-delivery-count` among its headers (RabbitMQ, "Quorum Queues": poison message
@@ -52,14 +56,15 @@ struct DeliveryCountHeader {
 
     private let header: UnsafeRawBufferPointer
     private let count: UInt32
-    /// `place` is the offset at which the length of the headers table is, or must be inserted. `pairs` is the table's
-    /// contents, if there is a table.
-    private let place: Int
+    /// The offset in `header` at which the headers table begins with its length field, or must be inserted.
+    private let tableOffset: Int
+    /// The name-value pairs of the headers table; nil if the message has no such table.
     private let pairs: UnsafeRawBufferPointer?
     /// The range in `pairs` of an `x-delivery-count` that the message already had. It is replaced.
     private let oldCountRange: Range<Int>?
 
-    /// Nil if the bytes are not a content header.
+    /// Finds the headers table in a content header, so that `write(to:)` can add `count` to it. Returns nil if the
+    /// bytes are not a content header.
     init?(_ header: UnsafeRawBufferPointer, _ count: UInt32) {
         self.header = header
         self.count = count
@@ -67,18 +72,19 @@ struct DeliveryCountHeader {
             var reader = WireReader(header)
             _ = try reader.readBytes(Self.flagsOffset)
             let flags = PropertyFlags(rawValue: try reader.readUInt16())
+            // Skip the two properties that come before the headers table.
             if flags.contains(.contentType) { _ = try reader.readShortBytes() }
             if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
-            place = header.count - reader.remaining
+            tableOffset = header.count - reader.remaining
             pairs = flags.contains(.headers) ? try reader.readLongBytes() : nil
-            oldCountRange = try pairs.flatMap(Self.place(in:))
+            oldCountRange = try pairs.flatMap(Self.countRange(in:))
         } catch {
             return nil
         }
     }
 
     /// The range of the `x-delivery-count` entry in the contents of a headers table; nil if there is none.
-    private static func place(in pairs: UnsafeRawBufferPointer) throws(WireError) -> Range<Int>? {
+    private static func countRange(in pairs: UnsafeRawBufferPointer) throws(WireError) -> Range<Int>? {
         var reader = WireReader(pairs)
         while reader.remaining > 0 {
             let start = pairs.count - reader.remaining
@@ -89,6 +95,7 @@ struct DeliveryCountHeader {
         return nil
     }
 
+    /// The size of the new header.
     var byteCount: Int {
         let addedLengthBytes = pairs == nil ? Self.tableLengthBytes : 0
         let removedBytes = oldCountRange?.count ?? 0
@@ -100,10 +107,12 @@ struct DeliveryCountHeader {
         guard let source = header.baseAddress else { return }
         var writer = ByteWriter(target, count: byteCount)
         func copy(_ bytes: Range<Int>) { writer.write(from: source + bytes.lowerBound, count: bytes.count) }
-        var flags = ByteReader(header, at: Self.flagsOffset)
+        // Copy everything in front of the headers table, and set the flag that says that there is such a table.
+        var flagsReader = ByteReader(header, at: Self.flagsOffset)
         copy(0..<Self.flagsOffset)
-        writer.write((flags.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
-        copy((Self.flagsOffset + Self.flagsBytes)..<place)
+        writer.write((flagsReader.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
+        copy((Self.flagsOffset + Self.flagsBytes)..<tableOffset)
+        // Write the table with its new length and the count as its last entry. The remaining properties follow.
         let keptPairBytes = (pairs?.count ?? 0) - (oldCountRange?.count ?? 0)
         writer.write(UInt32(keptPairBytes + Self.pairBytes), .big)
         let tableEnd = copyOtherHeaders(using: copy)
@@ -114,8 +123,8 @@ struct DeliveryCountHeader {
     /// Passes the byte ranges of the existing headers, without any old count, to `copy`. Returns the offset at which
     /// the properties after the headers table begin.
     private func copyOtherHeaders(using copy: (Range<Int>) -> Void) -> Int {
-        guard let pairs else { return place }
-        let start = place + Self.tableLengthBytes
+        guard let pairs else { return tableOffset }
+        let start = tableOffset + Self.tableLengthBytes
         let end = start + pairs.count
         if let oldCountRange {
             copy(start..<start + oldCountRange.lowerBound)

@@ -23,7 +23,7 @@ struct LeaderBalance {
         for queue in queues { counts[queue.leader, default: 0] += 1 }
         let queues = queues.sorted { $0.id < $1.id }
         // The loop ends, because each move reduces the sum of the squares of the counts.
-        while let move = next(queues, leaders, counts) {
+        while let move = nextMove(of: queues, leaders: leaders, counts: counts) {
             if let from = leaders.updateValue(move.to, forKey: move.id) { counts[from, default: 0] -= 1 }
             counts[move.to, default: 0] += 1
         }
@@ -35,10 +35,14 @@ struct LeaderBalance {
     }
 
     /// The next move from a busier node to one that leads at least two queues fewer; nil if none is possible.
-    private static func next(_ queues: [Queue], _ leaders: [UInt64: UInt32], _ counts: [UInt32: Int]) -> Move? {
+    ///
+    /// - Parameters:
+    ///   - leaders: The node that leads each queue, by queue id.
+    ///   - counts: How many queues each node leads.
+    private static func nextMove(of queues: [Queue], leaders: [UInt64: UInt32], counts: [UInt32: Int]) -> Move? {
         func count(_ node: UInt32) -> Int { counts[node] ?? 0 }
         // In both lists, nodes with the same count are in the order of their numbers.
-        let busiestFirst = counts.keys.sorted { (count($1), $0) < (count($0), $1) }
+        let busiestFirst = counts.keys.sorted { (-count($0), $0) < (-count($1), $1) }
         let idlestFirst = counts.keys.sorted { (count($0), $0) < (count($1), $1) }
         for from in busiestFirst {
             for to in idlestFirst where count(from) - count(to) > 1 {

@@ -3,10 +3,15 @@
 /// A node sends its commands again if no confirm comes for a while. If the disk is slow, the commands are in the log
 /// already, and appending them again would only slow the disk further.
 struct LoggedCommands {
-    /// Consecutive commands from one incarnation of a node.
+    /// Consecutive commands from one incarnation of a node, that is, from one run of its process.
     private struct Run {
         let incarnation: UInt64
         var numbers: Range<UInt64>
+
+        /// Whether a batch from the same node begins inside this run or directly after it.
+        func isContinued(by batch: QuorumBatchHeader) -> Bool {
+            incarnation == batch.incarnation && numbers.lowerBound <= batch.first && batch.first <= numbers.upperBound
+        }
     }
 
     let term: UInt64
@@ -23,9 +28,7 @@ struct LoggedCommands {
     /// Records a batch that was put into the log. If it leaves a gap, the earlier commands are forgotten: the queue
     /// applies nothing after a gap, and the node sends everything again from there on.
     mutating func add(_ batch: QuorumBatchHeader) {
-        if let run = runs[batch.node], run.incarnation == batch.incarnation, run.numbers.lowerBound <= batch.first,
-            batch.first <= run.numbers.upperBound
-        {
+        if let run = runs[batch.node], run.isContinued(by: batch) {
             runs[batch.node]?.numbers = run.numbers.lowerBound..<max(run.numbers.upperBound, batch.end)
         } else {
             runs[batch.node] = Run(incarnation: batch.incarnation, numbers: batch.first..<batch.end)

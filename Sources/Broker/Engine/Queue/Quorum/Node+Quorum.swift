@@ -5,15 +5,16 @@ internal import WarrenRaft
 
 /// Starts this node's members of quorum queues, and chooses the members of new queues.
 extension Node {
-    /// Adds a declared quorum queue. If this node has a member of it, the member starts now.
+    /// Adds a declared quorum queue, and starts its member if this node has one. While the node is still starting,
+    /// `joinQuorumQueues` starts the member later.
     func add(_ queue: QuorumQueue) {
         quorum.add(queue)
         if !storedGroups.isHeld { join(queue) }
     }
 
-    /// Starts the node's members of quorum queues. This waits until the journal has been read and the metadata has
-    /// caught up. Before that, a member could start for a queue that has since been deleted and whose log is partly
-    /// gone.
+    /// Starts the node's members of quorum queues, once per start of the node. Call this only when the journal has been
+    /// read and the metadata has caught up. Before that, a member could start for a queue that has since been deleted
+    /// and whose log is partly gone.
     func joinQuorumQueues() {
         guard storedGroups.isHeld else { return }
         // Skip the queues of a deleted vhost. They are deleted a few ticks after the vhost, and their logs may be
@@ -27,8 +28,9 @@ extension Node {
         if cluster == nil { raiseIncarnation() }
     }
 
-    /// A single node uses its start time as its incarnation, and the clock may have been set back since the last start.
-    /// Quorum queues ignore commands from earlier incarnations, so raise the incarnation above every one in their logs.
+    /// Raises this node's incarnation (the number of its current start) above every one in the logs of its quorum
+    /// queues, which ignore commands from earlier incarnations. A single node needs this because it uses its start time
+    /// as its incarnation, and the clock may have been set back.
     private func raiseIncarnation() {
         for member in quorum.sortedMembers { incarnation = max(incarnation, member.lastIncarnation(of: number) + 1) }
     }
@@ -37,9 +39,9 @@ extension Node {
     private func join(_ queue: QuorumQueue) {
         var stored = storedGroups.remove(QuorumMember.group(of: queue.queue.id))
         if storedGroups.isSalvaged {
-            // In a cluster this node may have been a member, and may have lost votes or entries, so it must not
-            // continue with what remains. A node outside a cluster has promised nothing to other nodes, so it keeps
-            // what is left.
+            // Damaged parts of the journal were skipped. In a cluster this node may have lost votes or entries with
+            // them, so it must not continue with what remains. A node outside a cluster has promised nothing to other
+            // nodes, so it keeps what is left.
             guard cluster == nil else {
                 return reportDataLoss(of: queue, reason: "what it had written down is damaged or gone")
             }
@@ -64,24 +66,31 @@ extension Node {
                 markMemberLost(of: queue)
                 return
             }
-            let member = try add(queue, as: memberID, beginning: stored.isNewcomer ? .none : beginning, stored)
+            let member = try addMember(
+                of: queue, as: memberID, beginning: stored.isNewcomer ? .none : beginning, stored)
             // The member on the queue's home node starts an election at once, so that clients need not wait for an
             // election timeout.
             let homeNode = queue.queue.settings.home?.node ?? number
             if isFoundingMember, homeNode == number { member.campaignIfNew() }
         } catch {
+            // In a cluster a new member can replace this one. A single node has no other copy of the queue.
             guard cluster == nil else { return reportDataLoss(of: queue, reason: error.reason) }
             failStore(forUnreadable: queue, reason: error.reason)
         }
     }
 
-    private func add(
-        _ queue: QuorumQueue, as member: MemberID, beginning: Membership, _ stored: StoredGroup
+    /// Creates this node's member of a queue from its stored records, and registers it.
+    ///
+    /// - Parameter beginning: The group's initial membership, or `.none` for a member that joins a running group.
+    /// - Throws: `GroupUnreadable` if the records cannot be read.
+    private func addMember(
+        of queue: QuorumQueue, as member: MemberID, beginning: Membership, _ stored: StoredGroup
     ) throws(GroupUnreadable) -> QuorumMember {
+        // The first segment that the journal must keep for the group. A group without records needs no older segment.
+        let firstSegment = stored.isEmpty ? store.journal.segment : store.topology.floor
         let member = try QuorumMember(
             queue: queue.queue.id, member: member, beginning: beginning, stored: stored,
-            floor: stored.isEmpty ? store.journal.segment : store.topology.floor, limits: queue.settings.firstLimits,
-            node: self)
+            floor: firstSegment, limits: queue.settings.firstLimits, node: self)
         quorum.add(member)
         return member
     }
@@ -93,7 +102,7 @@ extension Node {
         do throws(GroupUnreadable) {
             // A lost member still needs a Raft replica, which journals the loss and reports it to the other members.
             // Create an empty member to get that replica, then remove the member so that the queue does not use it.
-            let member = try add(queue, as: MemberID(node: number), beginning: .none, StoredGroup())
+            let member = try addMember(of: queue, as: MemberID(node: number), beginning: .none, StoredGroup())
             quorum.removeMember(member.queue)
             member.replica.markLost()
             return true
@@ -117,16 +126,17 @@ extension Node {
     private func failStore(forUnreadable queue: QuorumQueue, reason: String) {
         store.fail(
             StorageError(
-                "queue '\(queue.queue.name)' in vhost '\(queue.queue.virtualHost.name)': \(reason). Restore the directory from "
-                    + "a copy"))
+                "queue '\(queue.queue.name)' in vhost '\(queue.queue.virtualHost.name)': \(reason). "
+                    + "Restore the directory from a copy"))
     }
 
-    /// Starts a new, empty member of a queue here, with the identity that the leader has chosen.
+    /// Starts a new, empty member of a queue on this node, with the identity that the leader has chosen. It replaces
+    /// any earlier member here, whose records in the journal are ignored from now on.
     func begin(_ queue: QuorumQueue, as member: MemberID) {
         if let earlierReplica = replicas[QuorumMember.group(of: queue.queue.id)] { replicas.remove(earlierReplica) }
         quorum.removeMember(queue.queue.id)
         do throws(GroupUnreadable) {
-            let newMember = try add(queue, as: member, beginning: .none, StoredGroup())
+            let newMember = try addMember(of: queue, as: member, beginning: .none, StoredGroup())
             newMember.replica.journalBeginning()
         } catch {
             failStore(forUnreadable: queue, reason: error.reason)
@@ -162,7 +172,8 @@ extension Node {
 }
 
 extension QuorumMember {
-    /// The latest incarnation of a node in the queue's state and in its log; 0 if there is none.
+    /// The highest incarnation of the node `origin` in the queue's state or in any batch in its log; 0 if there is
+    /// none.
     fileprivate func lastIncarnation(of origin: UInt32) -> UInt64 {
         var latestIncarnation = machine.origin(origin)?.incarnation ?? 0
         let group = replica.group

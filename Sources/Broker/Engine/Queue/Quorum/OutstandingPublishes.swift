@@ -16,6 +16,7 @@ struct OutstandingPublishes {
         /// The number of the last publish on its channel.
         var last: UInt64 { publish + count - 1 }
 
+        /// The `count` publishes of this run that follow its first `offset` ones.
         fileprivate func part(from offset: UInt64, count: UInt64) -> Run {
             Run(publisher: publisher, command: command + offset, publish: publish + offset, count: count)
         }
@@ -26,7 +27,8 @@ struct OutstandingPublishes {
     /// The number of publishes. Takes time proportional to the number of runs.
     var count: Int { runs.reduce(0) { $0 + Int(clamping: $1.count) } }
 
-    /// Adds a channel's publish; commands come in ascending order.
+    /// Adds a publish, which extends the last run if it continues that run. `publish` is its number on its channel, and
+    /// `command` is the number of its command. Commands must be added in ascending order.
     mutating func add(_ publish: UInt64, of publisher: Origin, command: UInt64) {
         if let lastRun = runs.last, lastRun.publisher == publisher, lastRun.command + lastRun.count == command,
             lastRun.publish + lastRun.count == publish
@@ -50,8 +52,9 @@ struct OutstandingPublishes {
         return run.part(from: 0, count: count)
     }
 
-    /// Removes and returns the publish of one command.
+    /// Removes the publish with this command number, and returns it as a run of one; nil if it is not outstanding.
     mutating func remove(_ number: UInt64) -> Run? {
+        // Binary search for the first run that ends after the command.
         var low = 0
         var high = runs.count
         while low < high {
@@ -59,13 +62,13 @@ struct OutstandingPublishes {
             if runs[middle].command + runs[middle].count <= number { low = middle + 1 } else { high = middle }
         }
         guard low < runs.count, runs[low].command <= number else { return nil }
-        let place = low
-        let run = runs[place]
+        let index = low
+        let run = runs[index]
         let offset = number - run.command
         // Split the run around the removed publish.
         let earlierPart = run.part(from: 0, count: offset)
         let laterPart = run.part(from: offset + 1, count: run.count - offset - 1)
-        runs.replaceSubrange(place...place, with: [earlierPart, laterPart].filter { $0.count > 0 })
+        runs.replaceSubrange(index...index, with: [earlierPart, laterPart].filter { $0.count > 0 })
         return run.part(from: offset, count: 1)
     }
 }

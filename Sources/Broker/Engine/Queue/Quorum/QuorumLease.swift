@@ -9,7 +9,7 @@ internal import WarrenRaft
 struct QuorumLease {
     private var lastUsed: Instant
     /// How many `basic.get`s have been counted as use.
-    private var gets: UInt64
+    private var countedGets: UInt64
     /// The log index that must be applied before it is certain that the queue is unused.
     private var awaitedIndex: UInt64?
     /// If the deletion fails, it is tried again from this time on.
@@ -17,10 +17,11 @@ struct QuorumLease {
 
     init(of machine: borrowing QuorumMachine, from now: Instant) {
         lastUsed = now
-        gets = Self.gets(of: machine)
+        countedGets = Self.getCount(of: machine)
     }
 
-    private static func gets(of machine: borrowing QuorumMachine) -> UInt64 {
+    /// How many `basic.get`s the queue has applied, including those that found it empty.
+    private static func getCount(of machine: borrowing QuorumMachine) -> UInt64 {
         let totals = machine.totals
         return totals.got &+ totals.gotNoAck &+ totals.gotEmpty
     }
@@ -31,10 +32,10 @@ struct QuorumLease {
     /// Called after each applied log entry. Restarts the idle timer if the queue had or has consumers, or if the entry
     /// contained a `basic.get`.
     mutating func applied(to machine: borrowing QuorumMachine, hadConsumers: Bool, _ now: Instant) {
-        let gets = Self.gets(of: machine)
-        guard hadConsumers || machine.consumerCount > 0 || gets != self.gets else { return }
+        let getCount = Self.getCount(of: machine)
+        guard hadConsumers || machine.consumerCount > 0 || getCount != countedGets else { return }
         lastUsed = now
-        self.gets = gets
+        countedGets = getCount
     }
 
     /// Whether the queue has been unused for `lifetime` milliseconds.
@@ -46,8 +47,8 @@ struct QuorumLease {
     /// Whether a probe entry is in the log and not applied yet. The entry cannot be lost while this member leads.
     var isProbePending: Bool { awaitedIndex != nil }
 
-    /// Records an attempt to append a probe entry. The entry is at or before `index`, which is nil if none was
-    /// appended.
+    /// Records an attempt to append a probe entry, and postpones the next attempt. `index` is the log index that must
+    /// be applied for the probe to count, or nil if no entry was appended.
     mutating func recordProbe(upTo index: UInt64?, at now: Instant) {
         if let index { awaitedIndex = index }
         retryAt = now.advanced(milliseconds: Limits.unusedRetryMilliseconds)
@@ -78,6 +79,9 @@ extension QuorumMember {
 
     /// Puts an empty entry into the log when the queue has been unused for too long. Once the entry is applied, it is
     /// certain whether a consumer has subscribed meanwhile.
+    ///
+    /// The attempt is only postponed if an earlier probe is pending, or if the policies are not settled and `expires`
+    /// may still change.
     func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var probeIndex: UInt64?

@@ -5,9 +5,9 @@ internal import WarrenRaft
 struct DeadLettering {
     /// Whether dead letters are in flight, or the node has no budget for them now.
     fileprivate var isWaiting = false
-    /// `arrived` is the number of the last dead letter that has reached its targets. `logged` is the last such number
-    /// that has been proposed to the log.
+    /// The number of the last dead letter that has reached its targets.
     fileprivate var arrived: UInt64 = 0
+    /// The last value of `arrived` that has been proposed to the log.
     fileprivate var logged: UInt64 = 0
     /// If the next dead letter had no target queue or the target was full, when to offer it again, in nanoseconds on
     /// the node's clock.
@@ -53,8 +53,9 @@ extension QuorumMember {
         if let retryAt = deadLettering.retryAt, retryAt <= node.now.nanoseconds { deadLettering.retryAt = nil }
         guard !machine.deadLetters.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
         logProgress()
-        guard !deadLettering.isWaiting, deadLettering.retryAt == nil, !waitingNumbers.isEmpty, areLimitsFinal
-        else { return }
+        let isBusyOrPaused = deadLettering.isWaiting || deadLettering.retryAt != nil
+        // Until the limits are final, it is not known where the dead letters must go.
+        guard !isBusyOrPaused, !waitingNumbers.isEmpty, areLimitsFinal else { return }
         deadLettering.isWaiting = true
         // Do this after the group's flush, because a dead letter may go into the log of this very queue.
         let handOver = inThisTerm { (member, _: Void) in member.handOverNextDeadLetters() }
@@ -79,6 +80,8 @@ extension QuorumMember {
         return { [weak self] value in if let self, replica.group.term == term { work(self, value) } }
     }
 
+    /// Publishes the next dead letters: with confirms for `at-least-once`, otherwise in a commit. If the node may not
+    /// dead-letter now, the handover resumes once it may.
     private func handOverNextDeadLetters() {
         guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
         guard node.mayDeadLetter else {
@@ -97,36 +100,40 @@ extension QuorumMember {
 
     /// Builds dead letter `number` with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
     ///
-    /// - Parameter keeps: Receives the target queues and the size of the body, and returns whether the dead letter must
-    ///   stay in this queue for now.
-    private func deadLetter(_ number: UInt64, of quorum: QuorumQueue, keeps: ([Queue], Int) -> Bool) -> Node.Dropped {
-        let entry = machine.deadLetters[Int(number - machine.deadLettersTaken - 1)]
+    /// - Parameter mustKeep: Receives the target queues and the size of the body, and returns whether the dead letter
+    ///   must stay in this queue for now.
+    private func deadLetter(
+        _ number: UInt64, of quorum: QuorumQueue, mustKeep: ([Queue], Int) -> Bool
+    ) -> Node.Dropped {
+        let firstStoredNumber = machine.deadLettersTaken + 1
+        let entry = machine.deadLetters[Int(number - firstStoredNumber)]
         guard let target = quorum.deadLetters, let reason = entry.dropReason else { return .gone }
         return machine.batches.withBytes(of: entry) { message in
-            node.deadLetter(ofDropped: message, by: quorum.queue, to: target, DeathReason(reason)) {
-                keeps($0, Int(entry.bodyBytes))
+            node.deadLetter(ofDropped: message, by: quorum.queue, to: target, DeathReason(reason)) { targets in
+                mustKeep(targets, Int(entry.bodyBytes))
             }
         }
     }
 
     // MARK: At most once
 
-    /// Publishes the next dead letters in one transaction of this node.
+    /// Publishes the next dead letters in one transaction of this node. Those that have nowhere to go are skipped, and
+    /// count as arrived.
     private func commitDeadLetters(from quorum: QuorumQueue) {
         var transaction = Transaction()
         var lastNumber = deadLettering.arrived
         for number in waitingNumbers.prefix(node.sliceLimit(Limits.sliceEntries)) {
             guard node.mayDeadLetter else { break }
-            if case .published(let publish) = deadLetter(number, of: quorum, keeps: { _, _ in false }) {
+            if case .published(let publish) = deadLetter(number, of: quorum, mustKeep: { _, _ in false }) {
                 transaction.publishes.append(publish)
             }
             lastNumber = number
         }
-        guard !transaction.publishes.isEmpty else { return haveArrived(upTo: lastNumber) }
+        guard !transaction.publishes.isEmpty else { return recordArrival(upTo: lastNumber) }
         // If the commit is incomplete, some dead letters may not have reached their targets, so all of them are
         // published again.
         let commitEnded = inThisTerm { [lastNumber] (member, isWhole: Bool) in
-            if isWhole { member.haveArrived(upTo: lastNumber) } else { member.resumeHandover() }
+            if isWhole { member.recordArrival(upTo: lastNumber) } else { member.resumeHandover() }
         }
         node.scheduleTask(.endTransaction(TransactionEnd(committing: transaction, ended: commitEnded)))
     }
@@ -182,6 +189,7 @@ extension QuorumMember {
         var letter = letter
         let isFirstAttempt = deadLettering.takenBy[number] == nil
         if isFirstAttempt {
+            // A repeated offer must not be counted again, or reach direct reply-to addresses twice.
             node.count(letter)
             node.deliverReplies(of: letter)
             deadLettering.takenBy[number] = []
@@ -204,15 +212,15 @@ extension QuorumMember {
         let areAllAccepted = firstRefused == .max
         if areAllAccepted {
             deadLettering.window = min(2 * deadLettering.window, node.sliceLimit(Limits.deadLettersPerTick))
-            return haveArrived(upTo: numbers.upperBound - 1)
+            return recordArrival(upTo: numbers.upperBound - 1)
         }
         deadLettering.window = max(arrivedNumbers.count, 1)
         scheduleNextOffer()
-        haveArrived(upTo: firstRefused - 1)
+        recordArrival(upTo: firstRefused - 1)
     }
 
-    /// Sets the time of the next offer, after twice the previous pause. Reports the queue once the pause is at its
-    /// maximum.
+    /// Sets the time of the next offer, after twice the previous pause. Once the pause is at its maximum, the node
+    /// reports that the queue is stuck with its dead letters.
     private func scheduleNextOffer() {
         let doubledPause = max(2 * deadLettering.pause, 1)
         deadLettering.pause = min(doubledPause, Limits.keptDeadLetterMilliseconds)
@@ -224,12 +232,14 @@ extension QuorumMember {
 
     // MARK: Progress
 
-    private func haveArrived(upTo number: UInt64) {
+    /// Records that all dead letters up to `number` have reached their targets, and continues with the next ones.
+    private func recordArrival(upTo number: UInt64) {
         deadLettering.arrived = max(deadLettering.arrived, number)
         deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: it stays a dictionary.
         resumeHandover()
     }
 
+    /// Ends the wait, so that `handOverDeadLetters` continues at the next flush.
     private func resumeHandover() {
         deadLettering.isWaiting = false
         replica.wake()
@@ -265,6 +275,7 @@ extension Node {
     /// Publishes a dead letter to those of its queues that have room for it, and calls `completed` with the queues that
     /// have confirmed it.
     fileprivate func offer(_ letter: Publish, completed: @escaping ([Queue]) -> Void) {
+        // The kind `keptDeadLetter` makes a full queue refuse the message instead of dropping its oldest one.
         let route = CachedRoute(
             key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
@@ -272,6 +283,7 @@ extension Node {
         var acceptingQueues: [Queue] = []
         var pendingAnswers = groups.count
         for queues in groups {
+            // Each call of `place` consumes one reference to the record. The caller's reference is released below.
             if let record = letter.message.record { store.memory.retain(record) }
             let outcome = place(Publish(message: letter.message, route: route, queues: queues), from: .control)
             awaitConfirm(from: queues, outcome) { failure in

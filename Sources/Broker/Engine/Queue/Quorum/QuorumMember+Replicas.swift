@@ -27,8 +27,9 @@ extension QuorumMember {
     /// Adds a member on a node, which catches up before it votes.
     func addReplica(on node: UInt32) throws(Refusal) {
         guard memberID(on: node) == nil else { throw .isMember }
-        // Use the next log index as the member's incarnation. The log only grows, so that number was not used before.
-        // If the node has had a higher incarnation, it replies with the one that it needs.
+        // A member's incarnation tells it apart from earlier members on the same node. Use the next log index for it:
+        // the log only grows, so that number was not used before. If the node has had a higher incarnation, it replies
+        // with the one that it needs.
         try change(.addLearner(MemberID(node: node, incarnation: replica.group.lastPosition.index + 1)))
     }
 
@@ -43,7 +44,7 @@ extension QuorumMember {
         try change(.remove(member))
     }
 
-    /// Transfers the leadership to the member on a node.
+    /// Transfers the leadership to the member on a node. Does nothing if that is this member.
     func transferLeader(to node: UInt32) throws(Refusal) {
         guard let member = memberID(on: node) else { throw .isNotMember }
         guard replica.isLeader else { throw .notLeader }
@@ -71,10 +72,12 @@ extension QuorumMember {
         }
     }
 
+    /// Translates Raft's refusal into the reason that the user sees.
     private static func refusal(_ refusal: RaftRefusal) -> Refusal {
         switch refusal {
         case .notLeader: .notLeader
         case .transferring, .overloaded, .changePending, .learnerBehind: .isBusy
+        // The callers have ruled out the other impossible requests, which leaves removing the last voter.
         case .meaningless: .isLast
         }
     }

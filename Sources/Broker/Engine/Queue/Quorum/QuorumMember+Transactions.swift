@@ -4,6 +4,8 @@ internal import WarrenRaft
 /// has restarted no longer knows about these deliveries, so the queue's leader keeps asking it for the outcome of each
 /// such transaction.
 extension QuorumMember {
+    /// On the leader, asks each node that is up about the transactions that it prepared before its latest restart. As
+    /// long as there are any, the question is repeated after a pause.
     func askAboutTransactions() {
         guard replica.group.hasCaughtUpAsLeader else { return }
         if let askAgainAt, askAgainAt > node.now.nanoseconds { return }

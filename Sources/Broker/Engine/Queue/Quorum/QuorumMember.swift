@@ -12,6 +12,7 @@ final class QuorumMember: ReplicatedMachine {
     /// it, the messages are copied into new, compact batches.
     private static let maxBatchToMessageRatio = 4
 
+    /// The id of a queue's Raft group. `queue(of:)` is the inverse.
     static func group(of queue: UInt64) -> UInt64 { queue | groupBit }
     static func queue(of group: UInt64) -> UInt64 { group & ~groupBit }
 
@@ -58,6 +59,12 @@ final class QuorumMember: ReplicatedMachine {
     private(set) var unreadableEntryCount = 0
 
     /// Starts the member on this node from its records in the journal.
+    ///
+    /// - Parameters:
+    ///   - beginning: The group's initial membership, or `.none` for a member that joins a running group.
+    ///   - floor: The first segment that the journal must keep for the group.
+    ///   - limits: The limits that the log begins with. A stored snapshot replaces them.
+    /// - Throws: `GroupUnreadable` if the records or their snapshot cannot be read.
     init(
         queue: UInt64, member: MemberID, beginning: Membership, stored: StoredGroup, floor: UInt64,
         limits: QuorumLimits, node: Node
@@ -71,7 +78,7 @@ final class QuorumMember: ReplicatedMachine {
         limits.deadLetters = false
         machine = QuorumMachine(limits: limits)
         if let (_, bytes) = stored.snapshot {
-            guard let machine = try? Self.read(bytes) else {
+            guard let machine = try? Self.restoreMachine(from: bytes) else {
                 throw GroupUnreadable("the snapshot cannot be read")
             }
             self.machine = machine
@@ -86,7 +93,7 @@ final class QuorumMember: ReplicatedMachine {
         node.replicas.add(replica)
     }
 
-    private static func read(_ snapshot: [UInt8]) throws(SnapshotUnreadable) -> QuorumMachine {
+    private static func restoreMachine(from snapshot: [UInt8]) throws(SnapshotUnreadable) -> QuorumMachine {
         do throws(QuorumSnapshotError) {
             return try QuorumMachine(snapshot: snapshot)
         } catch {
@@ -105,7 +112,8 @@ final class QuorumMember: ReplicatedMachine {
 
     // MARK: Commands
 
-    /// Accepts a batch of a node's commands. A follower redirects the node to the leader instead.
+    /// Puts a batch of commands from the node `origin` into the log. A follower redirects the node to the leader
+    /// instead. `incarnation` is the number of that node's current start.
     func receive(_ batch: [UInt8], from origin: UInt32, incarnation: UInt64) {
         guard replica.isLeader else { return redirect(origin, incarnation) }
         guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
@@ -123,13 +131,15 @@ final class QuorumMember: ReplicatedMachine {
         if propose(batch) { logged.add(header) }
     }
 
-    /// Puts a batch into the log; false if that is not possible now.
+    /// Puts a batch into the log, after any change of the limits, so that the batch is applied under the current
+    /// limits. Returns false if the log cannot take the batch now.
     func propose(_ batch: [UInt8]) -> Bool {
         proposeLimits(beforeBatch: true)
         return stampAndPropose(batch)
     }
 
-    /// The queue's limits have changed, so the leader must put the new ones into the log.
+    /// Called when a policy has changed the queue's limits. Restarts the `expires` countdown, and wakes the leader so
+    /// that it puts the new limits into the log.
     func limitsChanged() {
         lease.renew(node.now)
         if replica.isLeader { replica.wake() }
@@ -143,14 +153,17 @@ final class QuorumMember: ReplicatedMachine {
     /// because it also counts changes that a restart forgets.
     private var metadataIndex: UInt64 { node.cluster == nil ? 0 : node.topology.index }
 
-    /// Puts the queue's limits into the log if they differ from those in the log. Limits that are not final yet are
-    /// proposed only ahead of a batch, and are marked as suspended.
+    /// Puts the queue's limits into the log if they differ from those in the log.
+    ///
+    /// - Parameter beforeBatch: Whether a batch is about to be proposed. Only then are limits proposed that are not
+    ///   final yet. They are marked as suspended, so that the batch drops no message because of them.
     private func proposeLimits(beforeBatch: Bool) {
         guard var wantedLimits = node.quorum.queue(queue)?.limits else { return }
         limitAgainAt = nil
         if !areLimitsFinal {
             limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
-            guard beforeBatch, machine.limits.metadataIndex <= metadataIndex else { return }
+            let isLogAheadOfMetadata = machine.limits.metadataIndex > metadataIndex
+            guard beforeBatch, !isLogAheadOfMetadata else { return }
             // Expired and rejected messages stay in the log until it is known where they go.
             wantedLimits.isSuspended = true
             wantedLimits.deadLetters = true
@@ -166,6 +179,7 @@ final class QuorumMember: ReplicatedMachine {
         appendToLog(wantedLimits)
     }
 
+    /// Proposes a `limit` command, and remembers the limits so that they are not proposed again in this term.
     private func appendToLog(_ limits: QuorumLimits) {
         // Do not stamp this batch with the time. The queue's clock then stands still, so messages that have expired
         // since the last batch are dropped under the new limits.
@@ -207,7 +221,8 @@ final class QuorumMember: ReplicatedMachine {
         sendReplies()
     }
 
-    /// Resends the deliveries that a consumer holds, because some may have been lost.
+    /// Accepts a node's request to resend a consumer's deliveries, because some may have been lost. `processResumes`
+    /// answers it at the next flush. A follower redirects the node to the leader instead.
     func resume(_ resume: QuorumResume) {
         guard replica.isLeader else { return redirect(resume.node, resume.incarnation) }
         resumes.append(resume)
@@ -216,12 +231,16 @@ final class QuorumMember: ReplicatedMachine {
 
     // MARK: Leading
 
+    /// Called before each flush of the group. Any member frees log memory if memory is short. The leader then proposes
+    /// the entries that are due (limits, failed nodes, expiry), looks after the other members, and sends what is
+    /// waiting for other nodes and queues.
     func prepareFlush() {
         if node.alarms.isMemoryShort {
             let hasMemoryToFree = replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes
             if hasMemoryToFree { replica.dropCoveredEntries() }
         }
         guard replica.isLeader else {
+            // Only a leader can act on these, so discard any that are left from this member's time as the leader.
             resumes.removeAll()
             catchingUp.removeAll()
             return
@@ -238,11 +257,13 @@ final class QuorumMember: ReplicatedMachine {
         handOverDeadLetters()
     }
 
-    /// The state machine has no clock, so expiring a message takes a log entry that carries the current time.
+    /// Proposes a `tick` command once the first ready message has expired. The state machine has no clock, so it drops
+    /// the message only when a log entry carries the current time.
     private func proposeTickIfHeadHasExpired() {
         guard let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds else { return }
         let isAlreadyProposed = tickedUpTo >= expiry
         guard !isAlreadyProposed, tickRetryAt <= node.wallMilliseconds else { return }
+        // This pause applies only if the log refuses the command.
         tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
         var batch = QuorumBatch.ofLeader()
         batch.tick()
@@ -282,7 +303,9 @@ final class QuorumMember: ReplicatedMachine {
         if propose(batch.finish()) { endedIncarnations[origin] = lastIncarnation }
     }
 
-    /// A node is up again. If it goes down once more, its consumers must be ended again.
+    /// Called when a node is up again. If it goes down once more, its consumers must be ended again, so the earlier
+    /// `nodeDown` is forgotten. The leader also asks about open transactions without a pause, and watches the node's
+    /// member catch up.
     func peerUp(_ peer: UInt32) {
         endedIncarnations[peer] = nil
         askAgainAt = nil
@@ -291,15 +314,18 @@ final class QuorumMember: ReplicatedMachine {
         replica.wake()
     }
 
+    /// Records on the cluster's timeline each member in `catchingUp` that has reached its index, and stops watching it.
     private func noteWhoHasCaughtUp() {
         guard !catchingUp.isEmpty else { return }
-        catchingUp.removeAll { node, index in
-            let hasCaughtUp = replica.group.hasReplicated(index, to: node)
-            if hasCaughtUp { self.node.noteCaughtUp(node, of: self) }
+        catchingUp.removeAll { peer, index in
+            let hasCaughtUp = replica.group.hasReplicated(index, to: peer)
+            if hasCaughtUp { node.noteCaughtUp(peer, of: self) }
             return hasCaughtUp
         }
     }
 
+    /// Answers the waiting requests to resend deliveries. A new leader must first apply everything that was committed
+    /// before its term, because only then does it know what each consumer holds.
     private func processResumes() {
         guard !resumes.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
         let requests = resumes
@@ -326,25 +352,31 @@ final class QuorumMember: ReplicatedMachine {
 
     // MARK: Replication
 
+    /// Applies a committed entry to the queue. Its effects are collected, and `applied` sends them.
     func apply(_ entry: RaftEntry) {
         loggedBytes += entry.payload.bytes.count
         guard entry.kind == .command else { return }
+        // This makes the node measure its quorum queues' memory again.
         node.quorum.activity &+= 1
         let hadConsumers = machine.consumerCount > 0
         if !machine.apply(entry.payload.bytes, effects: &effects) { unreadableEntryCount += 1 }
         lease.applied(to: machine, hadConsumers: hadConsumers, node.now)
     }
 
+    /// Called after entries were applied. Sends their effects, deletes the queue if they confirm that it is unused, and
+    /// wakes the leader if it has limits to propose or dead letters to hand over.
     func applied() {
         emitEffects()
         deleteIfUnused()
         guard replica.isLeader else { return }
-        // An earlier leader may have put other limits into the log.
+        // An earlier leader may have put other limits into the log. Leave the metadata index out of the comparison.
         var wantedLimits = node.quorum.queue(queue)?.limits
         wantedLimits?.metadataIndex = machine.limits.metadataIndex
         if wantedLimits != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
     }
 
+    /// Called when the group has a new leader, or none. Forgets the work that was under way as leader, because its
+    /// entries may have been lost, and tells this node's `QuorumQueue` about the change.
     func leaderChanged() {
         tickedUpTo = 0
         tickRetryAt = 0
@@ -367,6 +399,8 @@ final class QuorumMember: ReplicatedMachine {
 
     func membershipChanged() { replica.wake() }
 
+    /// Called when this member has been removed from the group. Gives up its log and its messages. The node's clients
+    /// can still use the queue through the leader.
     func removed() {
         replica.markLost()
         machine = QuorumMachine(limits: machine.limits)
@@ -374,20 +408,25 @@ final class QuorumMember: ReplicatedMachine {
         node.quorum.removeMember(queue)
     }
 
+    /// When the leader must be woken next, in nanoseconds on the node's clock: to check whether the queue is unused, to
+    /// retry something, or to expire the first message. Nil on a follower, or if nothing is due.
     var nextDeadline: UInt64? {
         guard replica.isLeader else { return nil }
         let unusedDeadline = lifetime.map { lease.deadline($0).nanoseconds }
         let deadlines = [unusedDeadline, askAgainAt, limitAgainAt, deadLettering.retryAt]
         let earliestDeadline = deadlines.compactMap { $0 }.min()
+        // The expiry needs no deadline if a `tick` command that covers it has been proposed already.
         guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return earliestDeadline }
         let tickDeadline = node.nanoseconds(ofWall: max(expiry, tickRetryAt))
         return min(tickDeadline, earliestDeadline ?? .max)
     }
 
+    /// Whether a snapshot is due, because the log has outgrown the state or a few messages keep many batches in memory.
+    /// The log may grow less while memory is short.
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
         let logToStateRatio = node.alarms.isMemoryShort ? 1 : Self.maxLogToStateRatio
         let allowedBytes = max(spareBytes, logToStateRatio * machine.liveBytes)
-        guard loggedBytes > allowedBytes || isWasteful else { return false }
+        guard loggedBytes > allowedBytes || needsRepacking else { return false }
         // A snapshot helps only if entries have been applied since the last one.
         return group.appliedIndex > group.snapshot.position.index
     }
@@ -397,9 +436,10 @@ final class QuorumMember: ReplicatedMachine {
     private var spareBytes: Int {
         node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
     }
-    /// Whether a few messages keep much memory alive, because a batch stays as long as any of its messages does. True
-    /// only for queues that are small enough to be repacked in one tick.
-    private var isWasteful: Bool {
+    /// Whether the batches take much more memory than the messages that are left in them. That can happen because a
+    /// batch stays in memory as long as any of its messages does. True only for queues that are small enough to be
+    /// repacked in one tick.
+    private var needsRepacking: Bool {
         machine.messageBytes < Limits.rewritingPendingBytes
             && machine.batches.heldBytes > Self.maxBatchToMessageRatio * machine.messageBytes + spareBytes
     }
@@ -414,15 +454,17 @@ final class QuorumMember: ReplicatedMachine {
         return max(machine.residentBytes, logBytes) + replica.residentBytes
     }
 
+    /// Begins a snapshot, and returns the function that writes its next part.
     func snapshot(at index: UInt64) -> SnapshotSlices {
         loggedBytes = 0
         var writer = QuorumSnapshotWriter()
         return { [unowned self] bytes, limit in writer.write(machine, atMost: limit, to: &bytes) }
     }
 
+    /// Repacks the messages if their batches waste memory. Restoring the machine from the snapshot does that, because
+    /// it copies the remaining messages into new batches.
     func snapshotWritten(_ snapshot: [UInt8]) {
-        // Reading the snapshot puts the messages that are left into new batches.
-        guard isWasteful, let repackedMachine = try? Self.read(snapshot) else { return }
+        guard needsRepacking, let repackedMachine = try? Self.restoreMachine(from: snapshot) else { return }
         machine = repackedMachine
         #if PLANTED_FAULTS
             machine.plantedFault = node.plantedFault
@@ -430,7 +472,7 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
-        machine = try Self.read(snapshot)
+        machine = try Self.restoreMachine(from: snapshot)
         // The snapshot may cover uses of the queue that this member never saw, so restart the idle timer.
         lease.renew(node.now)
         #if PLANTED_FAULTS
@@ -448,15 +490,17 @@ final class QuorumMember: ReplicatedMachine {
         defer { effects.removeAll() }
         guard replica.isLeader else { return }
         // The order matters: refusals go before confirms, and answers before the deliveries that belong to them.
-        for place in effects.gaps { sendReply(to: place.node, incarnation: place.incarnation) { $0.gap(place.number) } }
+        for missing in effects.gaps {
+            sendReply(to: missing.node, incarnation: missing.incarnation) { $0.gap(missing.number) }
+        }
         for answer in effects.answers {
             sendReply(to: answer.place.node, incarnation: answer.place.incarnation) { $0.answer(answer) }
         }
-        for place in effects.confirmed {
-            let refusals = machine.refusals(before: place)
-            sendReply(to: place.node, incarnation: place.incarnation) {
-                for number in refusals { $0.refused(number) }
-                $0.confirmed(place.number)
+        for lastApplied in effects.confirmed {
+            let refusals = machine.refusals(before: lastApplied)
+            sendReply(to: lastApplied.node, incarnation: lastApplied.incarnation) { reply in
+                for number in refusals { reply.refused(number) }
+                reply.confirmed(lastApplied.number)
             }
         }
         // order-free: `effects.ended` is an array.
@@ -501,7 +545,8 @@ final class QuorumMember: ReplicatedMachine {
         }
     }
 
-    /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.
+    /// Lets `write` add to the reply for a node. This node gets its reply at once, unless the reply is for an
+    /// incarnation from before its restart. Replies to other nodes are collected until `sendReplies` is called.
     func sendReply(to origin: UInt32, incarnation: UInt64, _ write: (inout QuorumReply) -> Void) {
         if origin == node.number {
             var reply = QuorumReply(to: origin, incarnation: incarnation)
@@ -510,8 +555,8 @@ final class QuorumMember: ReplicatedMachine {
             reply.bytes.withUnsafeBytes { _ = node.quorum.queue(queue)?.receive($0, from: origin) }
             return
         }
-        if let place = replies.firstIndex(where: { $0.node == origin && $0.incarnation == incarnation }) {
-            write(&replies[place])
+        if let index = replies.firstIndex(where: { $0.node == origin && $0.incarnation == incarnation }) {
+            write(&replies[index])
         } else {
             replies.append(QuorumReply(to: origin, incarnation: incarnation))
             write(&replies[replies.count - 1])

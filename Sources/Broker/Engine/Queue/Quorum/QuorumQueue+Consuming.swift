@@ -5,6 +5,8 @@ internal import WarrenJournal
 extension QuorumQueue {
     // MARK: Requests
 
+    /// Carries out a client's request for this queue; see `Queue.carryOut`. Returns nil if the answer comes later,
+    /// which is usual because most requests go through the log.
     func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         switch request {
         case .declareQueue: askForCount(origin)
@@ -17,6 +19,7 @@ extension QuorumQueue {
         case .deleteQueue(_, let ifUnused, let ifEmpty):
             try checkDeletionIsSupported(ifUnused: ifUnused, ifEmpty: ifEmpty)
             return node.proposeDeletion(of: queue, from: origin)
+        // `Queue.carryOut` is not called for these requests.
         case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
         }
         return nil
@@ -54,6 +57,10 @@ extension QuorumQueue {
         return (member.machine.readyCount, member.machine.consumerCount)
     }
 
+    /// Carries out a `basic.consume`. Returns nil because the leader's answer comes later, or `.done` if the channel
+    /// has closed meanwhile.
+    ///
+    /// - Throws: `NOT_IMPLEMENTED` if the channel has a global prefetch limit.
     private func attach(
         _ consume: BasicConsume, _ prefetch: Int, _ origin: Origin
     ) throws(ProtocolException) -> NodeAnswer? {
@@ -73,12 +80,16 @@ extension QuorumQueue {
         node.channel(reference).flatMap { $0.phase == .open ? $0 : nil }
     }
 
+    /// Creates a subscription for a consumer, and asks the leader to add it to the queue. `origin` gets the answer.
     private func attach(_ consumer: Consumer, of channel: ChannelReference, _ origin: Origin) {
         let subscription = QuorumSubscription(
             id: node.quorum.newConsumerID(), owner: .channel(channel), consumer: consumer)
         consumer.subscription = subscription.id
         subscriptions[subscription.id] = subscription
+        // This ends the subscription when its channel closes.
         node.quorum.note(subscription.id, of: channel, self)
+        // With automatic acknowledgement this node acks each delivery once it has gone to the client, so a fixed
+        // prefetch bounds the deliveries that are under way.
         let prefetch = consumer.isAutomaticAck ? Limits.quorumAutomaticAckWindow : consumer.prefetch
         addRequest(QuorumRequest(kind: .attach(subscription), origin: origin)) {
             $0.attach(
@@ -87,7 +98,8 @@ extension QuorumQueue {
         }
     }
 
-    /// Sends a `basic.get` to the leader. Returns nil if the answer comes later.
+    /// Sends a `basic.get` to the leader. All gets of one channel share a pseudo-consumer, which holds their deliveries
+    /// and is created here if needed. Returns nil if the answer comes later.
     private func get(isAutomaticAck: Bool, _ origin: Origin) -> NodeAnswer? {
         switch origin {
         case .channel(let channel): guard openChannel(channel) != nil else { return .done }
@@ -108,6 +120,7 @@ extension QuorumQueue {
         return nil
     }
 
+    /// Whether any subscription must ask the leader for deliveries that it may have missed.
     var hasConsumerBehind: Bool {
         // order-free: whether any element matches does not depend on the order of iteration.
         subscriptions.values.contains { $0.mustResume }
@@ -116,8 +129,8 @@ extension QuorumQueue {
     /// Completes the request with this command number. The meaning of `value` and `second` depends on the answer; see
     /// `QuorumAnswer`.
     func completeRequest(_ number: UInt64, _ answer: QuorumAnswer, _ value: UInt64, _ second: UInt64) {
-        guard let place = requests.firstIndex(where: { $0.number == number }) else { return }
-        let request = requests.remove(at: place).request
+        guard let index = requests.firstIndex(where: { $0.number == number }) else { return }
+        let request = requests.remove(at: index).request
         discardAppliedBatches()
         switch (request.kind, answer) {
         case (.count, .mayDelete):
@@ -145,6 +158,7 @@ extension QuorumQueue {
             // gone back to the queue.
             let missingDeliveries = value
             preparation.answered(isWhole: answer == .prepared && missingDeliveries == 0, in: node)
+        // The leader has forgotten the consumer or knows its id already, so subscribe again under a new id.
         case (.attach(let subscription), _): reattach(subscription, origin: request.origin)
         case (_, _): node.answer(request.origin, .failed(unknownOutcome))
         }
@@ -178,6 +192,8 @@ extension QuorumQueue {
         node.answer(origin, .failed(node.exclusiveUseError(queue)))
     }
 
+    /// Tells `origin` that its `basic.get` found the queue empty. The pseudo-consumer of a control plane request ends
+    /// with this answer.
     private func answerEmptyGet(of subscription: QuorumSubscription, for origin: Origin) {
         // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
         readyCount = 0
@@ -199,14 +215,18 @@ extension QuorumQueue {
         }
     }
 
+    /// Removes a subscription from this node's tables, without telling the leader.
     private func forget(_ subscription: QuorumSubscription) {
         subscriptions[subscription.id] = nil
         node.quorum.forget(subscription.id, of: subscription.owner)
         if subscription.consumer == nil { getters[subscription.owner] = nil }
     }
 
-    /// Subscribes a consumer again after the leader has considered this node down, requeued the consumer's deliveries
-    /// and forgotten the consumer.
+    /// Subscribes a consumer again under a new id, after the leader has considered this node down, requeued the
+    /// consumer's deliveries and forgotten the consumer. A subscription for `basic.get` is only ended, and so is one
+    /// whose consumer or channel is gone.
+    ///
+    /// - Parameter origin: Who gets the answer to the new subscription. By default no client waits for it.
     func reattach(_ subscription: QuorumSubscription, origin: Origin = .node) {
         // If a client still waits for the first subscription, the new one answers it.
         let origin = removeAttachRequest(for: subscription) ?? origin
@@ -226,19 +246,20 @@ extension QuorumQueue {
 
     /// Removes the unanswered request that attaches a subscription, and returns its origin; nil if there is none.
     private func removeAttachRequest(for subscription: QuorumSubscription) -> Origin? {
-        let place = requests.firstIndex { _, request in
+        let index = requests.firstIndex { _, request in
             if case .attach(let other) = request.kind { other === subscription } else { false }
         }
-        guard let place else { return nil }
-        let origin = requests.remove(at: place).request.origin
+        guard let index else { return nil }
+        let origin = requests.remove(at: index).request.origin
         discardAppliedBatches()
         return origin
     }
 
     // MARK: Deliveries
 
-    /// Handles a delivery from the leader for one of this node's consumers. `count` is how often the message has been
-    /// requeued.
+    /// Passes a delivery from the leader to the consumer with this `id`, or to the `basic.get` that waits for it.
+    /// Deliveries are accepted only in the order of their sequences, and duplicates are ignored. `count` is how often
+    /// the message has been requeued.
     func receive(_ id: UInt64, _ sequence: UInt64, count: UInt32, _ message: UnsafeRawBufferPointer) {
         guard let subscription = subscriptions[id], sequence > subscription.received else { return }
         guard sequence == subscription.received + 1 else {
@@ -262,16 +283,18 @@ extension QuorumQueue {
             subscription.received = sequence
             deliver(sequence, count, message, to: consumer, id)
         } else if subscription.hasRoom {
+            // Buffer the delivery until the consumer has started and its connection has room.
             subscription.received = sequence
             subscription.hold(sequence, count, message)
             if subscription.isStarted { consumer.channel.connection.noteStalled(consumer) }
         } else {
+            // Drop the delivery. `received` stays as it is, so the leader is asked for it again when there is room.
             subscription.isFull = true
         }
     }
 
-    /// Handles the leader's reply that it is holding back deliveries. Asks for them at once if the consumer can take
-    /// them; otherwise `resume` asks later.
+    /// Called when the leader reports that it is holding back deliveries. Asks for them at once if the subscription can
+    /// take them. Otherwise `isFull` stays set, so that they are requested when the consumer has room again.
     func leaderHoldsMore(for subscription: QuorumSubscription) {
         subscription.isFull = true
         let isForGets = subscription.consumer == nil
@@ -284,16 +307,17 @@ extension QuorumQueue {
 
     /// Hands a delivery to the `basic.get` that waits for it, or requeues it if there is none.
     private func answerGet(
-        _ subscription: QuorumSubscription, _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer
+        _ subscription: QuorumSubscription, _ sequence: UInt64, _ deliveryCount: UInt32,
+        _ message: UnsafeRawBufferPointer
     ) {
         if subscription.pendingGets[sequence] == nil, isGetting(subscription) {
             // A new leader may send the old leader's delivery before the answer that says which request it is for.
             subscription.earlyDeliveries[sequence] = QuorumSubscription.Pending(
-                sequence: sequence, count: count, message: Array(message))
+                sequence: sequence, count: deliveryCount, message: Array(message))
             return
         }
         guard let pendingGet = subscription.pendingGets.removeValue(forKey: sequence),
-            let entry = entry(sequence, count, message, subscription.id)
+            let entry = makeEntry(sequence, deliveryCount, message, subscription.id)
         else {
             settle(subscription.id, sequence, .requeue)
             return
@@ -317,28 +341,33 @@ extension QuorumQueue {
         for sequence in sequences { settle(subscription.id, sequence, .requeue) }
     }
 
-    /// The entry that the channel keeps for a delivery; nil if the message is malformed.
-    private func entry(
-        _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
+    /// Copies a delivered message into the node's store, and returns the entry that the channel keeps for it; nil if
+    /// the message is malformed. `count` becomes the `x-delivery-count` header, which is left out if `count` is nil.
+    private func makeEntry(
+        _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ subscriptionID: UInt64
     ) -> QueueEntry? {
         guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
         let isRedelivered = (count ?? 0) > 0
         return QueueEntry(
-            sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
+            sequence: sequence, subscription: subscriptionID, record: record, bodyBytes: UInt32(clamping: bodyBytes),
             flags: isRedelivered ? QueueEntry.redelivered : 0)
     }
 
+    /// Sends a delivery to a consumer's client, and acks it at once if the consumer uses automatic acknowledgement.
+    /// `count` is how often the message has been requeued, and `id` is the subscription's id.
     private func deliver(
         _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, to consumer: Consumer, _ id: UInt64
     ) {
         // A first delivery to a consumer has no `x-delivery-count` header, as in RabbitMQ. A malformed message stays
         // unacknowledged in the queue.
-        guard let entry = entry(sequence, count == 0 ? nil : count, message, id) else { return }
+        guard let entry = makeEntry(sequence, count == 0 ? nil : count, message, id) else { return }
         consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
         consumer.wasServed = true
         if consumer.isAutomaticAck { settle(id, sequence, .ack) }
     }
 
+    /// Called when a consumer has started or can take deliveries again. Sends it the buffered deliveries that fit into
+    /// its connection. Once the buffer is empty, asks the leader for any that were held back or dropped.
     func resume(_ consumer: Consumer) {
         let id = consumer.subscription
         guard let subscription = subscriptions[id] else { return }
@@ -364,15 +393,16 @@ extension QuorumQueue {
         node.answer(request.origin, .failed(.noQueue(queue.name, queue.virtualHost.name)))
     }
 
+    /// Called when a consumer has been cancelled while its channel stays open. Ends its subscription, or only stops its
+    /// deliveries if the client still has some to settle.
     func stopped(_ consumer: Consumer) {
         guard let subscription = subscriptions[consumer.subscription] else { return }
         guard consumer.unacked > 0 else { return end(subscription.id) }
-        // The client may still settle what it holds. The consumer ends with the last settlement.
         addCommand { $0.detach(subscription.id, delivered: subscription.delivered) }
         subscription.dropPending()
     }
 
-    /// A consumer has ended: the queue requeues the deliveries that it holds.
+    /// Ends the subscription with this id. The queue requeues the deliveries that it holds.
     func end(_ id: UInt64) {
         guard let subscription = subscriptions[id] else { return }
         forget(subscription)

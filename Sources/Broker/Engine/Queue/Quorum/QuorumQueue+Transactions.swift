@@ -6,7 +6,8 @@ extension QuorumQueue {
         commits.append((command(write), waiter))
     }
 
-    /// Asks the queue to keep deliveries of a consumer for a transaction; `Preparation.answered` follows.
+    /// Asks the queue to keep the deliveries in `ranges` of a consumer for the transaction with this `number`. The
+    /// result comes later, through `Preparation.answered`.
     func prepare(
         _ number: UInt64, _ consumer: UInt64, _ ranges: [ClosedRange<UInt64>], for preparation: Preparation
     ) {

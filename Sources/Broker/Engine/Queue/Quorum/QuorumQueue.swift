@@ -28,13 +28,17 @@ final class QuorumQueue {
 
     // Commands on their way to the leader.
     private var nextCommand: UInt64 = 1
+    /// The batch that commands are being added to, and the number of its first command.
     private var batch: QuorumBatch?
     private var batchFirst: UInt64 = 0
     private var sentBatches = Deque<Sent>()
     private(set) var sentBytes = 0
+    /// The number of the last command that the leader has reported as applied.
     private var confirmed: UInt64 = 0
+    /// When to resend the unconfirmed commands and ask again for missing deliveries.
     private var retryAt: Instant?
     private var target = QuorumTarget()
+    /// Whether the queue is on the node's list for the next `flush`.
     private var isBusy = false
     /// When the next timer for this queue fires.
     private var timerDeadline: Instant?
@@ -67,7 +71,8 @@ final class QuorumQueue {
 
     // MARK: Commands
 
-    /// Adds a command to the batch and returns its number.
+    /// Lets `write` add one command to the open batch, and returns the number of that command. Begins a batch if none
+    /// is open, and sends the batch at once if it is full.
     @inline(__always)
     func command(_ write: (inout QuorumBatch) -> Void) -> UInt64 {
         if batch == nil {
@@ -86,13 +91,15 @@ final class QuorumQueue {
         return nextCommand &- 1
     }
 
+    /// Asks the node to call `flush` at the end of this tick.
     func noteBusy() {
         guard !isBusy else { return }
         isBusy = true
         node.quorum.noteBusy(self)
     }
 
-    /// Adds a command that the queue answers.
+    /// Adds a command that the queue answers, and keeps `request` until the answer comes. Settlements that were held
+    /// back go first, so that the queue applies everything in order.
     func addRequest(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
         flushSettlements()
         // Record the request first, because `command` may begin a batch, whose floor must not be above this request.
@@ -100,7 +107,7 @@ final class QuorumQueue {
         _ = command(write)
     }
 
-    /// Adds a command that the queue does not answer.
+    /// Adds a command that the queue does not answer, after any settlements that were held back.
     func addCommand(_ write: (inout QuorumBatch) -> Void) {
         flushSettlements()
         _ = command(write)
@@ -122,7 +129,7 @@ final class QuorumQueue {
         sendAgain()
     }
 
-    /// Sends the commands that have been collected.
+    /// Closes the open batch, keeps it in case it must be resent, and sends it if it may go to the target node now.
     private func sendBatch() {
         guard let openBatch = batch.take() else { return }
         let bytes = openBatch.finish()
@@ -142,6 +149,7 @@ final class QuorumQueue {
         return retryAt <= node.now
     }
 
+    /// Schedules the next retry.
     private func retryLater() {
         // If commands wait and no leader is known, the next node is asked soon.
         let isUrgent = target.node == nil && !sentBatches.isEmpty
@@ -163,7 +171,8 @@ final class QuorumQueue {
         node.timers.insert(Timer(deadline: retryAt, target: .quorumQueue(queue.id)))
     }
 
-    /// A timer of this queue has fired.
+    /// Called when a timer of this queue fires. Schedules a `flush` if the retry is due, or sets a new timer if the
+    /// retry has been postponed meanwhile.
     func timerFired() {
         // Timers are never cancelled, so ignore one that has been superseded.
         guard let due = timerDeadline, due <= node.now else { return }
@@ -172,7 +181,8 @@ final class QuorumQueue {
         if retryAt <= node.now { noteBusy() } else { setRetryTimer() }
     }
 
-    /// The nodes to ask for the leader: the initial members, then all others, as the members may have changed.
+    /// The nodes that are up, in the order in which to ask them for the leader: first the initial members, then all
+    /// others, because the members may have changed.
     private func candidates() -> [UInt32] {
         let upNodes = node.replicas.upNodes
         return settings.members.filter(upNodes.contains) + upNodes.filter { !settings.members.contains($0) }
@@ -186,7 +196,8 @@ final class QuorumQueue {
         }
     }
 
-    /// Sends all commands again that are not known to be applied.
+    /// Resends all commands that are not known to be applied, and asks again for the deliveries that consumers have
+    /// missed. It may choose another node to send them to; see `QuorumTarget.askAgain`.
     private func sendAgain() {
         let hasConsumerBehind = hasConsumerBehind
         guard !sentBatches.isEmpty || hasConsumerBehind else { return }
@@ -194,14 +205,16 @@ final class QuorumQueue {
         retryLater()
         guard let node = target.node else { return }
         // A node that is not known to lead is sent only the first batch.
-        for batch in target.isKnown ? sentBatches[...] : sentBatches.prefix(1) { transmit(batch.bytes, to: node) }
+        let batchesToResend = target.isKnown ? sentBatches[...] : sentBatches.prefix(1)
+        for batch in batchesToResend { transmit(batch.bytes, to: node) }
         guard hasConsumerBehind else { return }
         for (_, subscription) in subscriptions.sorted(by: { $0.key < $1.key }) where subscription.mustResume {
             resume(subscription)
         }
     }
 
-    /// Asks the leader for deliveries that a consumer has missed.
+    /// Asks the leader for deliveries that a consumer has missed. The request is repeated with each retry until the
+    /// leader answers it.
     func resume(_ subscription: QuorumSubscription) {
         subscription.isBehind = true
         if retryAt == nil { retryLater() }
@@ -225,7 +238,7 @@ final class QuorumQueue {
 
     // MARK: Leaders
 
-    /// The member here has learned of another leader, or has lost its leader.
+    /// Called when this node's member has learned of another leader, or has lost its leader.
     func leaderChanged() {
         // Do this even if commands already go to this leader, because it has not been asked for missing deliveries.
         adoptLeader(member?.leader)
@@ -238,6 +251,7 @@ final class QuorumQueue {
         if leader != nil { resendEverything() }
     }
 
+    /// Makes the next `flush` resend all unconfirmed commands and ask for the missed deliveries of every consumer.
     private func resendEverything() {
         // Deliveries from the old leader may have been lost with it, including the first ones of a consumer that still
         // waits for its answer.
@@ -259,7 +273,7 @@ final class QuorumQueue {
         noteBusy()
     }
 
-    /// A node cannot be reached any more.
+    /// Called when a node can no longer be reached. If commands were going to that node, another one will be chosen.
     func peerDown(_ peer: UInt32) {
         if target.node == peer { target.setLeader(nil) }
         // Without a local member, no event announces the next leader, and the lost node may have been the leader
@@ -272,12 +286,15 @@ final class QuorumQueue {
     func peerUp(_ peer: UInt32) {
         if target.node == nil { target.choose(member?.leader, or: candidates) }
         if target.node == peer, target.isKnown { return adoptLeader(peer) }
+        // Without a local member, this node cannot tell whether the peer is the leader.
         if target.node == peer || member == nil { resendEverything() }
     }
 
     // MARK: Answers
 
-    /// Handles a reply of the leader; false if it is malformed.
+    /// Acts on each item of a reply from the node `leader`, which is normally the leader but may be a follower that
+    /// redirects. Returns false if the reply is malformed. A reply for this node before its restart, or for a deleted
+    /// queue, is ignored.
     func receive(_ reply: UnsafeRawBufferPointer, from leader: UInt32) -> Bool {
         guard var reader = QuorumReplyReader(reply) else { return false }
         guard reader.incarnation == node.incarnation, !isDeleted else { return true }
@@ -288,6 +305,7 @@ final class QuorumQueue {
                 noteReplyFromLeader(leader)
             case .refused(let number): refuse(number)
             case .gap:
+                // The leader is missing earlier commands, so resend at once.
                 noteReplyFromLeader(leader)
                 retryAt = node.now
                 noteBusy()
@@ -309,8 +327,12 @@ final class QuorumQueue {
         guard member?.leader == nil else { return }
         // A redirect to the sender itself announces a new leader. Deliveries may have been lost with the old leader.
         if leader == sender { return adoptLeader(leader) }
-        guard target.node == sender || target.node == nil else { return }
-        if leader == 0 || !node.replicas.upNodes.contains(leader) {
+        // If commands go to another node by now, this redirect answers an earlier attempt.
+        let isOutdated = target.node != nil && target.node != sender
+        if isOutdated { return }
+        let namesReachableLeader = leader != 0 && node.replicas.upNodes.contains(leader)
+        if !namesReachableLeader {
+            // If a retry is pending, schedule it again: without a target, the next candidate is asked sooner.
             target.setLeader(nil)
             if retryAt != nil { retryLater() }
         } else if leader != target.node {
@@ -318,6 +340,8 @@ final class QuorumQueue {
         }
     }
 
+    /// Called when the leader has applied all commands up to `number`. Confirms the publishes and completes the commits
+    /// among them. Ignores a number that is confirmed already, or that no command has had yet.
     private func confirm(upTo number: UInt64) {
         guard number > confirmed, number < nextCommand else { return }
         confirmed = number
@@ -358,7 +382,8 @@ final class QuorumQueue {
         if let publish = publishes.remove(number) { answerPublisher(of: publish, isRefused: true) }
     }
 
-    /// Confirms or nacks a run of publishes to its publisher.
+    /// Confirms or nacks a run of publishes to its publisher, which is a channel or a request of the control plane. A
+    /// channel's confirms are also reported to the timeline's recorder while it is watching.
     private func answerPublisher(of run: OutstandingPublishes.Run, isRefused: Bool) {
         guard case .channel(let reference) = run.publisher else {
             return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
@@ -371,28 +396,30 @@ final class QuorumQueue {
 
     // MARK: Publishing
 
-    /// Whether publishers must wait, because too many commands are on their way to the leader.
+    /// Whether publishers must wait, because too many commands are on their way to the leader. The limit is lower while
+    /// the node's quorum queues together have a large backlog.
     var isBackedUp: Bool {
         let limit = node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes
         return sentBytes > limit
     }
 
     /// Sends a message to the leader. If the channel is in confirm mode, `number` is the publish's sequence number,
-    /// which the leader's answer confirms or refuses.
+    /// which the leader's answer confirms or refuses. A full queue refuses a message of the kind `keptDeadLetter` even
+    /// if it would normally drop its oldest one.
     func publish(
         _ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?,
         kind: PublishKind
     ) {
         guard !isDeleted else { return }
-        let command = node.store.withJournaledBytes(of: record) { bytes in
-            self.command {
-                $0.enqueue(
+        let commandNumber = node.store.withJournaledBytes(of: record) { bytes in
+            self.command { batch in
+                batch.enqueue(
                     bytes, isPersistent: message.isPersistent, lifetime: message.lifetime,
                     needsRoom: kind == .keptDeadLetter)
             }
         }
-        guard let command, let number, let channel else { return }
-        publishes.add(number, of: .channel(channel.reference), command: command)
+        guard let commandNumber, let number, let channel else { return }
+        publishes.add(number, of: .channel(channel.reference), command: commandNumber)
     }
 
     /// Answers a request of the control plane when the message that it has just published is in the queue, or when the
@@ -413,6 +440,7 @@ final class QuorumQueue {
 
     // MARK: Settling
 
+    /// Sends a client's settlement of a delivery to the leader. Returns false if the queue or the consumer is gone.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement) -> Bool {
         let how: QuorumSettlement =
             switch settlement {
@@ -449,6 +477,8 @@ final class QuorumQueue {
 
     // MARK: Ending
 
+    /// Called when the queue has been deleted. Discards the commands that are under way, and answers every publish,
+    /// commit and request that still waits.
     func deleted() {
         isDeleted = true
         node.quorum.backlogChanged(by: -sentBytes)

@@ -41,11 +41,11 @@ final class QuorumQueues {
         for subscription in queue.subscriptions.values { forget(subscription.id, of: subscription.owner) }
     }
 
-    /// This node is no longer a member of the queue's group.
+    /// Forgets this node's member after it has left the queue's Raft group. The queue itself stays usable.
     func removeMember(_ id: UInt64) { members[id] = nil }
 
-    /// Memory of the members here and of commands on their way to leaders. It is measured again only after something
-    /// has happened: there may be very many members, and most are idle.
+    /// The bytes of memory used by the members on this node and by commands on their way to leaders. The members are
+    /// measured again only when `activity` has changed, because there may be very many and most are idle.
     var residentBytes: Int {
         if measured.activity != activity {
             // order-free: the sizes are only added up.
@@ -59,6 +59,7 @@ final class QuorumQueues {
 
     func backlogChanged(by bytes: Int) { backlog += bytes }
 
+    /// Schedules a queue to send its commands at the next `flush`.
     func noteBusy(_ queue: QuorumQueue) { busy.append(queue) }
 
     /// Sends the commands that have been collected.
@@ -77,6 +78,7 @@ final class QuorumQueues {
         return lastConsumer
     }
 
+    /// Tracks a channel's consumer of a queue, so that `channelEnded` can end it.
     func note(_ consumer: UInt64, of channel: ChannelReference, _ queue: QuorumQueue) {
         consumers[channel, default: [:]][consumer] = queue
     }
@@ -86,6 +88,7 @@ final class QuorumQueues {
         if case .channel(let channel) = owner { consumers[channel]?[consumer] = nil }
     }
 
+    /// Called when a channel has closed. Ends its consumers in all quorum queues.
     func channelEnded(_ channel: ChannelReference) {
         guard !consumers.isEmpty, let queuesByConsumer = consumers.removeValue(forKey: channel) else { return }
         for (id, queue) in queuesByConsumer.sorted(by: { $0.key < $1.key }) { queue.end(id) }

@@ -27,15 +27,15 @@ struct QuorumReply {
         bytes.appendNumber(incarnation)
     }
 
-    /// All commands up to the number are applied.
+    /// Reports that all of the node's commands up to and including `number` have been applied.
     mutating func confirmed(_ number: UInt64) { write(.confirmed, number) }
-    /// A publish was refused.
+    /// Reports that the publish with this command number was refused.
     mutating func refused(_ number: UInt64) { write(.refused, number) }
     /// Asks the node to resend its commands, because the one with this number never arrived.
     mutating func gap(_ number: UInt64) { write(.gap, number) }
-    /// The consumer is unknown: its deliveries have been requeued.
+    /// Reports that the queue does not know the consumer any more, and has requeued its deliveries.
     mutating func gone(_ consumer: UInt64) { write(.gone, consumer) }
-    /// The deliveries that the consumer may have missed have been sent again.
+    /// Reports that the deliveries which the consumer may have missed have been sent again.
     mutating func resumed(_ consumer: UInt64) { write(.resumed, consumer) }
 
     /// The leader holds back more deliveries for the consumer. The consumer asks for them when it has room.
@@ -59,6 +59,7 @@ struct QuorumReply {
         name.append(to: &bytes)
     }
 
+    /// Adds the answer to one command, which is identified by its command number.
     mutating func answer(_ answer: QuorumEffects.Answer) {
         write(.answer, answer.place.number)
         bytes.append(answer.kind.rawValue)

@@ -23,9 +23,11 @@ struct QuorumSettings {
     static let defaultGroupSize = 3
 
     init(_ definition: QueueDefinition, _ limits: QueueLimits, deadLetters: DeadLetterTarget?) {
+        // A definition that names no members gets node 1 as its only member.
         members = definition.members.isEmpty ? [1] : definition.members
         beginning = Membership(voters: members.map { MemberID(node: $0) })
         self.limits = QuorumLimits(definition, limits, policy: nil, deadLetters: deadLetters)
+        // A negative delivery limit starts as 0, so that old logs replay unchanged; see `firstLimits`.
         var initialLimits = self.limits
         if let declaredLimit = definition.arguments[Self.deliveryLimit]?.integer, declaredLimit < 0 {
             initialLimits.deliveryLimit = 0
@@ -68,11 +70,13 @@ struct QuorumSettings {
 }
 
 extension QuorumLimits {
-    /// The limits of a declaration and a policy. Their length limits and TTLs have already been merged into `limits`.
+    /// Combines a queue's declaration and its policy. If both set a delivery limit, the lower one applies. Their length
+    /// limits and TTLs have already been merged into `limits`.
     init(_ definition: QueueDefinition, _ limits: QueueLimits, policy: Policy?, deadLetters: DeadLetterTarget?) {
         // A negative number means no limit (RabbitMQ 4, "Quorum Queues": poison message handling).
         let declaredLimit = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }
-        // While it is unknown which policy applies, the queue must not drop messages because of its arguments alone.
+        // If it is uncertain which policy applies (`Policy.doubt`), the declared limit is ignored, so that the queue
+        // does not drop messages because of its arguments alone.
         let argumentLimit = policy?.doubt == nil ? declaredLimit : nil
         let policyLimit = policy?.number("delivery-limit")
         let deliveryLimit = [argumentLimit, policyLimit].compactMap { $0 }.min()

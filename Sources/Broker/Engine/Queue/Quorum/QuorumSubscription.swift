@@ -6,6 +6,7 @@ final class QuorumSubscription {
     /// A delivery that its channel has no room for yet.
     struct Pending {
         let sequence: UInt64
+        /// The message's delivery count.
         let count: UInt32
         let message: [UInt8]
     }
@@ -26,8 +27,8 @@ final class QuorumSubscription {
     var isStarted = false
     /// Deliveries may be missing, and the leader has been asked for them.
     var isBehind = false
-    /// Whether to ask for missing deliveries. This waits until the consumer is attached, because the leader may not
-    /// know it before that.
+    /// Whether to ask the leader for missing deliveries. The request waits until the consumer is attached, because the
+    /// leader may not know the consumer before then.
     var mustResume: Bool { isBehind && isAttached }
     /// More deliveries arrived than can be buffered here. The rest are requested when there is room.
     var isFull = false
@@ -44,13 +45,15 @@ final class QuorumSubscription {
         self.consumer = consumer
     }
 
+    /// Whether another delivery may be added to `pending`.
     var hasRoom: Bool {
         if pending.isEmpty { return true }
         return pending.count < Limits.quorumPending && pendingBytes < Limits.quorumPendingBytes
     }
 
-    func hold(_ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer) {
-        pending.append(Pending(sequence: sequence, count: count, message: Array(message)))
+    /// Keeps a copy of a delivery until the consumer's channel has room for it.
+    func hold(_ sequence: UInt64, _ deliveryCount: UInt32, _ message: UnsafeRawBufferPointer) {
+        pending.append(Pending(sequence: sequence, count: deliveryCount, message: Array(message)))
         pendingBytes += message.count
     }
 

@@ -9,15 +9,18 @@ struct QuorumTarget {
     /// The candidate to ask next while no leader is known.
     private var nextCandidate = 0
 
-    /// Chooses a node.
+    /// Targets the leader if it is known, and otherwise the next candidate in turn.
     ///
     /// - Parameters:
-    ///   - leader: The leader that the member here knows.
-    ///   - candidates: Nodes that can be reached, first those that probably know the leader.
+    ///   - leader: The leader according to this node's member of the queue; nil if it knows none.
+    ///   - candidates: The reachable nodes, starting with those that probably know the leader.
     mutating func choose(_ leader: UInt32?, or candidates: () -> [UInt32]) {
         isAnswerDue = false
         isKnown = leader != nil
-        if let leader { return node = leader }
+        if let leader {
+            node = leader
+            return
+        }
         let candidates = candidates()
         if !candidates.isEmpty { node = candidates[nextCandidate % candidates.count] }
         nextCandidate += 1

@@ -4,7 +4,8 @@ internal import WarrenJournal
 /// A channel's use of relays: receiving the publishes that another node forwards, and sending settlements to a queue's
 /// home node.
 extension Channel {
-    /// The route and the key of a publish that another node has routed; nil if the bytes are malformed.
+    /// Decodes a `RelayPublish`, which another node has already routed. Returns the route to the queues that it names,
+    /// and the message's key (its exchange and routing key). Nil if the bytes are malformed.
     func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: CachedRoute, key: UnsafeRawBufferPointer)? {
         guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
@@ -25,6 +26,8 @@ extension Channel {
 
     /// Handles a `RelayMark`, which groups the publishes since the previous mark into one transaction of the sending
     /// node.
+    ///
+    /// - Throws: `FRAME_ERROR` if the mark is malformed or the channel is not transactional.
     func receiveRelayMark(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
         // Skip the class and method ids.
         var reader = WireReader(payload.dropFirst(4))
@@ -35,8 +38,8 @@ extension Channel {
         transaction?.marks.append((publishCount, mark.transaction, mark.isRepeated))
     }
 
-    /// Sends a settlement to the node that made the delivery. Returns that node, or nil if that node has forgotten the
-    /// delivery.
+    /// Sends a settlement over the relay that the delivery came through. Returns the number of that relay's home node,
+    /// or nil if the relay or its channel has closed since.
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
         // order-free: at most one relay has this number.
         guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
@@ -46,15 +49,14 @@ extension Channel {
         return relay.home
     }
 
-    /// The channel is closing while a settlement of multiple deliveries is under way. Forwards the remaining
-    /// settlements now to queues on other nodes and to quorum queues, which would otherwise requeue those messages.
-    /// `Returning` completes the settlement for local queues.
+    /// Called when the channel closes while an ack or nack with `multiple` (`unacked.decided`) is only partly applied.
+    /// Forwards the remaining settlements to queues on other nodes and to quorum queues, which would otherwise requeue
+    /// those messages. `Returning` completes the settlement for local queues.
     func settleDecidedOnOtherNodes() {
         guard let decision = unacked.decided else { return }
         _ = unacked.update(after: 0, limit: .max) { delivery, queue in
-            if delivery.state == .held, delivery.tag <= decision.upTo {
-                if !queue.isLocal { queue.forward(decision.settlement, of: delivery, on: self) }
-            }
+            let isCovered = delivery.state == .held && delivery.tag <= decision.upTo
+            if isCovered, !queue.isLocal { queue.forward(decision.settlement, of: delivery, on: self) }
             return nil
         }
     }

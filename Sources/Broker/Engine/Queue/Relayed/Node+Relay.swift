@@ -9,6 +9,8 @@ extension Node {
         let connection = Connection(
             id: ConnectionID(lastConnection), node: self, peer: client.peer, local: client.local, virtualHost: host,
             isFromThisMachine: true, isRelay: true)
+        // A relay has no handshake, so set what the handshake would have negotiated. A `channelMax` of 0 means no
+        // limit.
         connection.user = client.user
         connection.frameMax = Limits.frameMax
         connection.channelMax = 0

@@ -24,7 +24,8 @@ extension Relay {
         return true
     }
 
-    /// Commits the settlements that were sent outside the client's own transactions.
+    /// Commits the settlements that were sent on transactional channels outside the client's own transactions. A
+    /// channel whose client is committing right now is checked again at the next `send`.
     func commitPendingSettlements() {
         mayBeUncommitted = false
         let sortedChannels = channels.values.sorted { $0.number < $1.number }
@@ -34,16 +35,17 @@ extension Relay {
     }
 
     /// Whether the client's own commit is under way. That commit includes this relay channel once its other steps are
-    /// done.
+    /// done. A channel is kept open (`isKept`) only for such a commit.
     private func isCommitting(_ channel: RelayChannel) -> Bool {
         if channel.isKept { return true }
         guard let client = channel.client.flatMap(node.channel), case .ending? = client.waiting else { return false }
         return true
     }
 
-    func commit(_ channel: RelayChannel, for end: (any CommitWaiter)?) {
+    /// Sends `tx.commit` to the home. `waiter`, if there is one, is told the result.
+    func commit(_ channel: RelayChannel, for waiter: (any CommitWaiter)?) {
         channel.isUncommitted = false
-        channel.commits.append(end)
+        channel.commits.append(waiter)
         send(TxCommit(), on: channel)
     }
 
@@ -64,6 +66,7 @@ extension Relay {
         channel.isKept = false
         if channel.isUncommitted, !channel.isClosing { commit(channel, for: nil) }
         close(channel)
+        // If the client's whole connection has ended, closing the relay may have been waiting for this channel.
         if isClosing { closeUnlessKept() }
     }
 }

@@ -7,6 +7,8 @@ extension Relay {
     /// The size of the class and method ids, with which the payload of every method frame begins.
     private static var methodIDBytes: Int { 4 }
 
+    /// Handles one AMQP frame from the home. Header and body frames are ignored unless their channel is in the middle
+    /// of receiving a message.
     func receive(_ frame: ParsedFrame) throws(ClusterFrame.Failure) {
         switch frame.type {
         case .heartbeat: return
@@ -28,6 +30,7 @@ extension Relay {
         }
     }
 
+    /// Handles a method on channel 0. Only `connection.close` matters, and it ends the relay.
     private func receiveOnConnection(_ payload: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
         guard let method = try? Method.decode(payload) else { throw .malformed }
         guard case .connectionClose(let close) = method else { return }
@@ -38,6 +41,8 @@ extension Relay {
         if exception.code != .connectionForced { client?.fail(exception) }
     }
 
+    /// Handles a method frame on a channel. Methods that begin a message, and the relay's own `RelayMoved`, have their
+    /// own decoders.
     private func receiveMethod(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
@@ -63,6 +68,8 @@ extension Relay {
         }
     }
 
+    /// Handles a method from the home on an open channel: a confirm, a cancellation, the closing of the channel, or the
+    /// answer to a request or a commit.
     private func handle(_ method: Method, on channel: RelayChannel) throws(ClusterFrame.Failure) {
         switch method {
         case .basicAck(let ack): receiveConfirm(ack.deliveryTag, multiple: ack.multiple, isRefused: false, on: channel)
@@ -84,12 +91,14 @@ extension Relay {
         case .queuePurgeOK(let purgeOK): answer(channel, .removed(messages: Int(purgeOK.messageCount)))
         case .queueDeleteOK(let deleteOK): deletionConfirmed(messages: Int(deleteOK.messageCount), on: channel)
         case .txCommitOK:
-            guard let end = channel.commits.popFirst() else { throw .malformed }
-            end?.partEnded(isDone: true, in: node)
+            guard let waiter = channel.commits.popFirst() else { throw .malformed }
+            waiter?.partEnded(isDone: true, in: node)
         default: break
         }
     }
 
+    /// Handles `queue.delete-ok`. The waiting request is answered once this node has applied the deletion too. A
+    /// channel that was opened only for that request is closed.
     private func deletionConfirmed(messages: Int, on channel: RelayChannel) {
         guard let question = channel.question else { return }
         channel.question = nil
@@ -119,7 +128,8 @@ extension Relay {
         guard let consumer = channel.consumers.removeValue(forKey: tag), !consumer.isCancelled,
             let client = channel.client.flatMap(node.channel)
         else { return }
-        if consumer.queue.keeps(consumer) {
+        let movesToNextLeader = consumer.queue.keeps(consumer)
+        if movesToNextLeader {
             // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
             // leader. If this same home has become the leader again, the metadata may have changed already, so schedule
             // the move here too.
@@ -154,7 +164,7 @@ extension Relay {
         }
         guard let question = channel.question else { return }
         guard let request = question.request else {
-            // The home has refused the message that this node published.
+            // There is no request to retry, as when this node published a message itself and the home refused it.
             return answer(channel, .failed(.noQueue(question.queue.name, question.queue.virtualHost.name)))
         }
         channel.question = nil
@@ -170,6 +180,8 @@ extension Relay {
         if channel.client == nil { close(channel) }
     }
 
+    /// Passes the home's `basic.ack` or `basic.nack` on to the client, under the client's own publish numbers. Also
+    /// reports confirmed publishes to the node's recorder, for the queues that it watches.
     private func receiveConfirm(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
         // A channel without a client carries a single publish of the node itself.
         guard channel.client != nil else { return answer(channel, isRefused ? .failed(.queueIsFull) : .done) }
@@ -193,6 +205,7 @@ extension Relay {
         if let question {
             node.answer(question.origin, .failed(exception))
         } else if let client = channel.client.flatMap(node.channel) {
+            // The error does not belong to the method that the client sent last, so it must not name that method.
             client.currentMethod = nil
             client.fail(exception)
             node.noteDirty(client.connection)
@@ -219,7 +232,9 @@ extension Relay {
             let keyStart = payload.count - reader.remaining
             _ = try reader.readShortBytes()  // exchange
             _ = try reader.readShortBytes()  // routing key
+            // The message's record stores the exchange and the routing key together, as they are on the wire.
             let key = Array(payload[keyStart..<payload.count - reader.remaining])
+            // A `basic.get-ok` ends with the number of messages that are still ready.
             if !isDelivery { channel.question?.relayed.updateReadyCount(Int(try reader.readUInt32())) }
             guard reader.remaining == 0 || channel.isClosing else { throw .malformed }
             channel.content = RelayChannel.Content(
@@ -230,6 +245,7 @@ extension Relay {
         }
     }
 
+    /// Handles the content header of the message that `beginContent` has started. An empty message is then complete.
     private func receiveHeader(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
@@ -240,6 +256,7 @@ extension Relay {
         finishIfWhole(channel)
     }
 
+    /// If the channel's message has arrived completely, queues it for its consumer or answers the waiting `basic.get`.
     private func finishIfWhole(_ channel: RelayChannel) {
         guard let content = channel.content, content.assembly.isWhole, let record = content.assembly.message.record
         else {
@@ -256,14 +273,15 @@ extension Relay {
         case .answer where channel.question != nil:
             if let question = channel.question { answer(channel, .got(entry, question.queue)) }
         default:
-            // The home requeues the message when the channel closes.
+            // Nobody is waiting for the message any more. The home requeues it when the channel closes.
             node.store.release(record)
         }
     }
 }
 
 extension ProtocolException {
-    /// The error that another node closed a connection or channel with.
+    /// Recreates the error that another node closed a connection or channel with. The reply text starts with the name
+    /// of the code, as in "NOT_FOUND - ", which is removed here.
     init(_ code: UInt16, _ text: String) {
         let code = ReplyCode(rawValue: code) ?? .internalError
         let prefix = code.name + " - "

@@ -44,7 +44,7 @@ final class Relay {
     /// The relay's channels, by channel number.
     private(set) var channels: [UInt16: RelayChannel] = [:]
     private var byClient: [ChannelReference: RelayChannel] = [:]
-    private var notices: RelayChannel?
+    private var noticeChannel: RelayChannel?
     private var deliveries = Deque<Delivery>()
     /// The metadata index that the home must have applied before it reads what is sent.
     private var neededIndex: UInt64 = 0
@@ -52,9 +52,10 @@ final class Relay {
     /// Whether any channel may have uncommitted publishes or settlements.
     var mayBeUncommitted = false
     /// Whether the client's publishes are paused until the relay has room again.
-    private var isHoldingReader = false
+    private var isPausingPublisher = false
     /// Whether the client's connection has ended. The home still carries out what was sent before.
     private(set) var isClosing = false
+    /// Whether the relay has ended and is no longer known to `Relays`.
     private(set) var isOver = false
     /// Whether the home or the link to it is gone. If so, deliveries no longer wait for room in the client's buffer.
     private var isHomeGone = false
@@ -100,12 +101,14 @@ final class Relay {
 
     /// The channel for messages that get no confirm; see `PublishOrigin.notice`.
     func channelForNotices() -> RelayChannel {
-        if let notices, channels[notices.number] === notices, !notices.isClosing { return notices }
+        if let existing = noticeChannel, channels[existing.number] === existing, !existing.isClosing { return existing }
         let channel = openForControl()
-        notices = channel
+        noticeChannel = channel
         return channel
     }
 
+    /// Opens a channel on the home, with the preferred number or else the next free one. The other parameters become
+    /// `RelayChannel.client` and `RelayChannel.lastEarlierTag`.
     private func open(
         preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64
     ) -> RelayChannel {
@@ -133,7 +136,8 @@ final class Relay {
         drop(channel)
     }
 
-    /// Drops everything that this node holds for a channel.
+    /// Drops everything that this node holds for a channel that is ending: a partly received message, the open request,
+    /// the consumers, unanswered commits, and deliveries that the client has not taken.
     func drop(_ channel: RelayChannel) {
         if let content = channel.content { content.assembly.abandon(in: node) }
         channel.content = nil
@@ -142,7 +146,7 @@ final class Relay {
         channel.attaching.removeAll()
         channel.leaving.removeAll()
         // The home still carries out these commits, but their results will not be read, so report them as unknown.
-        for end in channel.commits { end?.partEnded(isDone: false, in: node) }
+        for waiter in channel.commits { waiter?.partEnded(isDone: false, in: node) }
         channel.commits = []
         channel.transactions?.lost()
         channel.transactions = nil
@@ -150,16 +154,17 @@ final class Relay {
         guard !droppedDeliveries.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
         for delivery in droppedDeliveries { node.store.release(delivery.entry.record) }
-        // The home may be waiting for permission to send more bytes. It needs that to finish sending, even if the
-        // client is gone.
+        // No window was granted to the home while these deliveries waited. The home needs one to finish sending, even
+        // if the client is gone.
         if !isOver, deliveries.isEmpty { resume() }
     }
 
-    /// The home has closed a channel, or has answered that it is closed.
+    /// Forgets a channel that the home has closed, or whose closing the home has confirmed.
     func closed(_ channel: RelayChannel) {
         channels[channel.number] = nil
         if let client = channel.client, byClient[client] === channel { byClient[client] = nil }
-        if isHoldingReader { noteSending() }
+        // The client may have been paused because the relay had too many channels. `send` checks that again.
+        if isPausingPublisher { noteSending() }
     }
 
     /// Passes a channel-wide prefetch on to the home. Each home applies it to its own queues, so a channel that
@@ -176,34 +181,44 @@ final class Relay {
         noteSending()
     }
 
-    /// Makes the home apply the metadata that describes this queue before it reads the frames that follow.
+    /// Makes the home apply the metadata that describes this queue before it reads the frames that follow. A queue's id
+    /// is the metadata index of its declaration. Direct reply-to queues are not in the metadata.
     func requireMetadata(for queue: Queue) {
         if !queue.isForReplies { requireMetadata(upTo: queue.mirroring?.index ?? queue.id) }
     }
     func requireMetadata(upTo index: UInt64) { neededIndex = max(neededIndex, index) }
 
+    /// Schedules a call of `send()` for the end of the tick.
     func noteSending() {
         guard !isSendScheduled else { return }
         isSendScheduled = true
         relays.noteSending(number)
     }
 
-    /// Sends as much as the home has room for.
+    /// Sends as much as the home has room for, and resumes the publishers that were waiting for the backlog to shrink.
+    /// Called at the end of a tick.
     func send() {
         isSendScheduled = false
         if mayBeUncommitted { commitPendingSettlements() }
         sendOutbox()
         reportIfClientIsGone()
         if let transactions, !isBackedUp { transactions.relayHasRoomAgain() }
-        if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
-            resumeReading()
-        }
+        if isPausingPublisher, hasRoomToResume { resumeReading() }
     }
 
+    /// Whether a paused client may publish again. The backlog must fall to half its limit, so that the client is not
+    /// paused again at once.
+    private var hasRoomToResume: Bool {
+        waitingBytes < Limits.relayWaitingBytes / 2 && channels.count < Limits.relayChannels
+    }
+
+    /// Sends the outbox in pieces while the window allows. Each piece starts with the metadata index that the home must
+    /// have applied before it reads the piece.
     private func sendOutbox() {
         while window.sendable > 0, !outbox.isEmpty {
             let limit = min(window.sendable, Limits.relayPieceBytes)
             let bytes = outbox.dequeue(limit, in: node, ready: { [self] in resumeAfterChunkRead() })
+            // The outbox returns nothing while it waits for a chunk of a large body to be read from disk.
             guard !bytes.isEmpty else { break }
             window.sent(bytes.count)
             relays.member.write(.relayBytes, number, to: home) {
@@ -234,28 +249,32 @@ final class Relay {
             })
     }
 
+    /// Lets the paused client publish again, unless a resource alarm is blocking all publishers.
     private func resumeReading() {
         guard !node.alarms.isRaised else { return }
-        isHoldingReader = false
+        isPausingPublisher = false
         connection?.resumePublishing()
     }
 
-    /// Memory of the buffers, without the messages themselves.
+    /// The bytes of memory that the buffers use, without the messages themselves.
     var residentBytes: Int { inbox.count + outbox.residentBytes }
 
+    /// The bytes that are still in the outbox, or that have been sent and not yet consumed by the home.
     private var waitingBytes: Int { outbox.byteCount + window.underWay }
     /// Whether the node itself must wait before it publishes more.
     var isBackedUp: Bool { waitingBytes > Limits.relayWaitingBytes }
 
-    /// Whether the client must wait before it publishes more.
+    /// Whether the client must wait before it publishes more. If so, the relay remembers to resume the client when it
+    /// has room again.
     func mustWait() -> Bool {
         guard waitingBytes > Limits.relayWaitingBytes || channels.count > Limits.relayChannels else { return false }
-        isHoldingReader = true
+        isPausingPublisher = true
         return true
     }
 
     // MARK: In
 
+    /// Handles a frame from the home: AMQP bytes, a window grant, or the end of the relay.
     func receive(_ frame: ClusterFrame) throws(ClusterFrame.Failure) {
         switch frame.kind {
         case .relayBytes: try receiveRelayBytes(frame.payload)
@@ -278,7 +297,9 @@ final class Relay {
         let bytes = reader.rest
         guard window.received(bytes.count) else { throw .malformed }
         homeIndex = max(homeIndex, index)
-        guard transactions == nil || canReadAnswers(sentAt: index) else {
+        // Only a relay that carries this node's own transactions waits for metadata; see `deferredBytes`.
+        let mustDefer = transactions != nil && !canReadAnswers(sentAt: index)
+        if mustDefer {
             deferredBytes += bytes
             deferredIndex = max(deferredIndex, index)
             return relays.waitForMetadata(number)
@@ -309,6 +330,8 @@ final class Relay {
         }
     }
 
+    /// Handles the complete frames in `inbox` followed by `bytes`, and keeps the remainder in `inbox`. Then passes the
+    /// new deliveries on to the client.
     private func receive(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
         // Move the bytes out of `inbox`, so that appending to them does not copy them.
         var buffer = inbox
@@ -332,7 +355,8 @@ final class Relay {
         if !areDeliveriesLeft { grantWindow() }
     }
 
-    /// Handles the complete frames, up to one that must wait; returns the number of bytes consumed.
+    /// Handles the complete frames in `bytes`, and returns the number of bytes consumed. Stops early, and sets
+    /// `isHeldUp`, at a frame that ends a consumer while deliveries still wait for the client.
     private func receiveFrames(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> Int {
         isHeldUp = false
         var consumedBytes = 0
@@ -363,6 +387,7 @@ final class Relay {
         }
     }
 
+    /// Lets the home send more bytes, if enough have been consumed since the last grant.
     private func grantWindow() {
         guard let count = window.grant() else { return }
         relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(count)) }
@@ -370,6 +395,7 @@ final class Relay {
 
     // MARK: Deliveries
 
+    /// Queues a delivery from the home until `deliver` passes it on to the client.
     func arrived(_ delivery: Delivery) { deliveries.append(delivery) }
 
     /// Delivers as much as the client's channels have room for; returns whether deliveries are left. If the home is
@@ -378,6 +404,7 @@ final class Relay {
     @discardableResult
     func deliver() -> Bool {
         while let delivery = deliveries.first {
+            // Give the delivery back if its channel, connection or consumer is ending, or its queue has gone.
             guard let client = delivery.channel.client.flatMap(node.channel), client.phase == .open,
                 !client.connection.isCloseAsked, !delivery.consumer.isCancelled,
                 // With automatic acks, deliver even if the queue has moved or is deleted: the home has already dropped
@@ -417,7 +444,8 @@ final class Relay {
         // Allow the home to send more bytes even if nothing was delivered. The deliveries may have been dropped with
         // their channel, and the home is still waiting for that permission.
         guard isHeldUp else { return grantWindow() }
-        // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
+        // Parse the frames left in `inbox` in a later task. They end consumers, and the caller may be iterating over
+        // the consumers.
         node.scheduleTask(
             .control { [self] _ in
                 if isHeldUp, !isOver { receiveDeferred([]) }
@@ -425,7 +453,8 @@ final class Relay {
             })
     }
 
-    /// Requeues a delivery that the client has not seen.
+    /// Releases a delivery that the client has not seen, and asks the home to requeue it. Nothing is sent if the
+    /// channel is closing, which requeues it anyway, or with automatic acks, where the home no longer has the message.
     func requeueUnseen(_ entry: QueueEntry, on channel: RelayChannel, isAutomaticAck: Bool) {
         node.store.release(entry.record)
         guard !channel.isClosing, !isAutomaticAck else { return }
@@ -466,7 +495,7 @@ final class Relay {
         relays.forget(self)
         connection?.relays[home] = nil
         abandonAllChannels()
-        if isHoldingReader { resumeReading() }
+        if isPausingPublisher { resumeReading() }
     }
 
     /// Ends all channels and discards what they have not sent, because the home is gone.
@@ -479,14 +508,15 @@ final class Relay {
             let unconfirmedCount = abandon(channel)
             unsentCount -= unconfirmedCount
         }
-        // Count the unsent publishes that got no nack as dropped. An outbox loses nothing, because it sends its
-        // transactions again.
+        // Count the unsent publishes that got no nack as dropped. A `TransactionOutbox` loses nothing, because it sends
+        // its transactions again.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
     }
 
     /// Ends a channel whose home is gone: nacks its unconfirmed publishes, moves or cancels its consumers, and retries
     /// or fails its open request. Returns the number of unconfirmed publishes.
     private func abandon(_ channel: RelayChannel) -> Int {
+        // Take what is needed below before `drop` clears it.
         let allConsumers = (Array(channel.consumers.values) + channel.attaching.values).sorted { $0.tag < $1.tag }
         let question = channel.question
         let unconfirmedPublishes = channel.removeAllUnconfirmed()
@@ -495,7 +525,8 @@ final class Relay {
         drop(channel)
         if let client { nack(unconfirmedPublishes, on: client) }
         for consumer in allConsumers where !consumer.isCancelled {
-            if consumer.queue.keeps(consumer) {
+            let movesToNextLeader = consumer.queue.keeps(consumer)
+            if movesToNextLeader {
                 relays.attachLater(to: consumer.queue)
             } else {
                 client?.queueDeleted(under: consumer)
@@ -505,6 +536,7 @@ final class Relay {
         return unconfirmedPublishes.count
     }
 
+    /// Refuses the client's publishes with these sequence numbers.
     private func nack(_ numbers: [UInt64], on client: Channel) {
         guard client.phase == .open, !numbers.isEmpty else { return }
         for number in numbers { client.confirms.settle(number, through: number, refused: true) }

@@ -20,7 +20,9 @@ final class RelayChannel {
     /// A message that has not arrived completely.
     struct Content {
         enum Purpose {
+            /// A `basic.deliver`. The consumer is nil if its tag is no longer known.
             case delivery(Consumer?)
+            /// The answer to a `basic.get`.
             case answer
         }
 
@@ -79,7 +81,8 @@ final class RelayChannel {
     /// Remembers the client's number of a publish that the home will confirm.
     func published(_ number: UInt64) { unconfirmed.append(number) }
 
-    /// The home has confirmed or refused publishes; returns the client's numbers for them.
+    /// Records the home's ack or nack of publish `tag`, and with `multiple` of all earlier ones too. Returns the
+    /// client's numbers for those publishes that had not been answered before.
     func confirmed(_ tag: UInt64, multiple: Bool) -> [UInt64] {
         var numbers: [UInt64] = []
         if multiple {
@@ -88,9 +91,10 @@ final class RelayChannel {
                 if number != 0 { numbers.append(number) }
             }
         } else if tag >= firstUnconfirmed, tag - firstUnconfirmed < UInt64(unconfirmed.count) {
-            let place = Int(tag - firstUnconfirmed)
-            if unconfirmed[place] != 0 { numbers.append(unconfirmed[place]) }
-            unconfirmed[place] = 0
+            let index = Int(tag - firstUnconfirmed)
+            if unconfirmed[index] != 0 { numbers.append(unconfirmed[index]) }
+            // Confirms can arrive out of order. Mark this one, and remove marked elements only from the front.
+            unconfirmed[index] = 0
             while unconfirmed.first == 0 {
                 unconfirmed.removeFirst()
                 firstUnconfirmed += 1

@@ -15,12 +15,14 @@ final class RelayEnd: Transport {
     private var outbox = RelayOutbox()
     /// The metadata index that this node must have applied before the connection reads the received bytes.
     private var neededIndex: UInt64 = 0
+    /// Whether `feed` is running. It prevents a nested call while the connection is reading `inbox`.
     private var isFeeding = false
-    private var isWaiting = false
+    private var isWaitingForMetadata = false
     /// Whether the connection left bytes in `inbox` because it has paused reading. Otherwise any bytes left are an
     /// incomplete frame.
     private var hasStopped = false
     private var isSendScheduled = false
+    /// Whether the connection has been told that this transport cannot take more bytes.
     private var isFull = false
 
     init(number: UInt64, peer: UInt32, connection: Connection, in relays: Relays) {
@@ -33,6 +35,7 @@ final class RelayEnd: Transport {
 
     // MARK: In
 
+    /// Handles a frame from the client's node: AMQP bytes, a window grant, or the end of the relay.
     func receive(_ frame: ClusterFrame) throws(ClusterFrame.Failure) {
         switch frame.kind {
         case .relayBytes:
@@ -58,12 +61,13 @@ final class RelayEnd: Transport {
         }
     }
 
-    /// Gives the received bytes to the connection, once this node knows the queues that they name.
+    /// Passes the received bytes to the connection, and lets the client's node send more in their place. Waits until
+    /// this node has applied the metadata for the queues that the bytes name.
     func feed() {
-        isWaiting = false
+        isWaitingForMetadata = false
         guard !isFeeding, !inbox.isEmpty else { return }
         guard relays.node.topology.index >= neededIndex else {
-            isWaiting = true
+            isWaitingForMetadata = true
             return relays.waitForMetadata(number)
         }
         isFeeding = true
@@ -95,6 +99,8 @@ final class RelayEnd: Transport {
 
     var unsentBytes: Int { outbox.residentBytes }
 
+    /// Takes the connection's outbound bytes if the previous ones have been sent, and continues to pass it received
+    /// bytes if it has resumed reading. The node calls this at the end of a tick.
     func update(_ connection: Connection) {
         if outbox.isEmpty {
             connection.withOutbound { bytes in
@@ -103,8 +109,8 @@ final class RelayEnd: Transport {
             }
         }
         noteSending()
-        // Reading may produce an answer at once; the next tick sends it.
-        if hasStopped, connection.wantsReading, !isWaiting { feed() }
+        // If the connection answers these bytes at once, the next tick sends that answer.
+        if hasStopped, connection.wantsReading, !isWaitingForMetadata { feed() }
     }
 
     private func noteSending() {
@@ -113,7 +119,8 @@ final class RelayEnd: Transport {
         relays.noteSending(number)
     }
 
-    /// Sends as much as the other end has room for.
+    /// Sends as much as the other end has room for, and tells the connection whether it may write more. Closes the
+    /// relay once the connection has finished and all its bytes are sent.
     func send() {
         isSendScheduled = false
         sendOutbox()
@@ -128,6 +135,8 @@ final class RelayEnd: Transport {
         }
     }
 
+    /// Sends the outbox in pieces while the window allows. Each piece starts with this node's metadata index, which
+    /// becomes `Relay.homeIndex` at the other end.
     private func sendOutbox() {
         while window.sendable > 0, !outbox.isEmpty {
             let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})

@@ -25,11 +25,13 @@ enum RelayPublish {
         _ payload: UnsafeRawBufferPointer
     ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind)? {
         var reader = WireReader(payload)
+        // The first four bytes are the class and method ids, which are skipped.
         guard (try? reader.readUInt32()) != nil, let kind = try? PublishKind(rawValue: reader.readUInt16()),
             let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)),
             PublishMethod(key: key) != nil
         else { return nil }
-        guard reader.remaining > 0, reader.remaining.isMultiple(of: 8) else { return nil }
+        // The rest must be one or more queue ids.
+        guard reader.remaining > 0, reader.remaining.isMultiple(of: MemoryLayout<UInt64>.size) else { return nil }
         var queues: [UInt64] = []
         while reader.remaining > 0 {
             guard let queue = try? reader.readUInt64() else { return nil }
@@ -69,8 +71,8 @@ struct RelayMark: MethodPayload {
     }
 }
 
-/// Answers a request about a queue that another node leads by now, or that is about to be deleted. Only the home's end
-/// of a relay sends it.
+/// The home's answer to a request for a queue that has moved to another node, or that is about to be deleted. Only the
+/// home's end of a relay sends it.
 ///
 ///     0   class, method    4 bytes
 ///     4   consumer tag     short string   of the consumer that the request would have started; else empty
@@ -95,7 +97,7 @@ struct RelayClient {
 
     func encode(into bytes: inout [UInt8]) {
         for text in [virtualHost, user, peer, local] {
-            let utf8 = text.utf8.prefix(255)
+            let utf8 = text.utf8.prefix(Limits.shortStringBytes)
             bytes.append(UInt8(utf8.count))
             bytes += utf8
         }

@@ -10,10 +10,12 @@ struct RelayOutbox: ~Copyable {
         let channel: UInt16
         let queues: [UInt64]
         let kind: PublishKind
+        /// The bytes of the body that have been staged so far.
         var sent = 0
+        /// Whether the method and header frames have been staged.
         var hasBegun = false
 
-        /// Memory of the queues' ids.
+        /// The bytes of memory that the queue ids use.
         var idBytes: Int { queues.count * MemoryLayout<UInt64>.stride }
     }
 
@@ -37,10 +39,11 @@ struct RelayOutbox: ~Copyable {
 
     /// The approximate number of bytes waiting to be sent.
     var byteCount: Int { contentBytes + idBytes + frameBytes + staged.count - stagedUsed }
-    /// Memory of the frames and of the ids of queues, without the messages that still wait.
+    /// The bytes of memory that the frames and queue ids use. Messages that are not staged yet do not count.
     var residentBytes: Int { idBytes + frameBytes + staged.count }
     var isEmpty: Bool { items.isEmpty && stagedUsed == staged.count }
 
+    /// Appends encoded frames. They are merged into the last item if that also consists of frames.
     mutating func append(_ frames: some Collection<UInt8>) {
         frameBytes += frames.count
         guard case .frames(var lastFrames)? = items.last else { return items.append(.frames(Array(frames))) }
@@ -71,12 +74,13 @@ struct RelayOutbox: ~Copyable {
     /// when that read completes.
     mutating func dequeue(_ limit: Int, in node: Node, ready: @escaping () -> Void) -> [UInt8] {
         while staged.count - stagedUsed < limit, !isFetching {
-            guard stage(in: node, ready: ready) else { break }
+            guard stageNextItem(in: node, ready: ready) else { break }
         }
         let count = min(limit, staged.count - stagedUsed)
         let bytes = Array(staged[stagedUsed..<stagedUsed + count])
         stagedUsed += count
         if stagedUsed == staged.count {
+            // Reuse a small buffer, but do not let an idle relay hold on to a large one.
             staged.removeAll(keepingCapacity: staged.count < Limits.idleOutboundBytes)
             stagedUsed = 0
         }
@@ -85,7 +89,7 @@ struct RelayOutbox: ~Copyable {
 
     /// Moves the next item, or a part of it, to `staged`. Returns false if there is no item, or if it must be read from
     /// disk first.
-    private mutating func stage(in node: Node, ready: @escaping () -> Void) -> Bool {
+    private mutating func stageNextItem(in node: Node, ready: @escaping () -> Void) -> Bool {
         guard let item = items.first else { return false }
         switch item {
         case .frames(let bytes):
@@ -93,7 +97,7 @@ struct RelayOutbox: ~Copyable {
             if staged.isEmpty { staged = bytes } else { staged += bytes }
             items.removeFirst()
         case .content(var content):
-            let isDone = stage(&content, in: node, ready: ready)
+            let isDone = stageNextFrames(of: &content, in: node, ready: ready)
             if isDone {
                 let shape = node.store.shape(of: content.record)
                 contentBytes -= shape.bodyBytes + Self.overheadBytes
@@ -108,8 +112,11 @@ struct RelayOutbox: ~Copyable {
         return true
     }
 
-    /// Stages the next frames of a message; returns whether the message is now complete.
-    private mutating func stage(_ content: inout Content, in node: Node, ready: @escaping () -> Void) -> Bool {
+    /// Stages one body frame of a message, preceded by its method and header frames on the first call. Returns whether
+    /// the message is now complete. If the next chunk of the body is only on disk, starts reading it and sets
+    /// `isFetching` instead.
+    private mutating func stageNextFrames(of content: inout Content, in node: Node, ready: @escaping () -> Void) -> Bool
+    {
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: content.record))
         let shape = MessageRecord.shape(of: bytes)
         if !content.hasBegun {

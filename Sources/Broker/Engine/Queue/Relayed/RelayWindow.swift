@@ -30,10 +30,12 @@ struct RelayWindow {
         return true
     }
 
+    /// Records that received bytes have been handled, so that `grant` can return them to the other end.
     mutating func consume(_ count: Int) { consumed += count }
 
-    /// The bytes to grant now; nil while they are too few to be worth a frame. Withholding a small grant cannot stall
-    /// the sender in the middle of a frame, because at most a quarter of the window is withheld.
+    /// Takes the consumed bytes and returns their number, which the caller must send to the other end as a grant. Nil
+    /// while they are too few to be worth a frame. Withholding a small grant cannot stall the sender in the middle of a
+    /// frame, because at most a quarter of the window is withheld.
     mutating func grant() -> Int? {
         guard consumed >= Self.minGrantBytes else { return nil }
         defer { consumed = 0 }

@@ -30,6 +30,7 @@ final class RelayedQueue {
     private var downException: ProtocolException {
         guard queue.isDurable else { return .noQueue(queue.name, queue.virtualHost.name) }
         let names = node.cluster?.configuration.names ?? []
+        // Nodes are numbered from 1.
         let name = names.indices.contains(Int(home) - 1) ? names[Int(home) - 1] : "\(home)"
         return ProtocolException(
             .notFound,
@@ -37,8 +38,9 @@ final class RelayedQueue {
                 + "inaccessible")
     }
 
-    /// The relay to the home and its channel for a client's channel; nil if there is none or it is closing.
-    private func openRelayChannel(for channel: Channel) -> (relay: Relay, channel: RelayChannel)? {
+    /// The existing relay to the home, and its channel for a client's channel. Nil if there is no such channel or it is
+    /// closing.
+    private func usableRelayChannel(for channel: Channel) -> (relay: Relay, channel: RelayChannel)? {
         guard let relay = channel.connection.relays[home],
             let relayChannel = relay.existingChannel(for: channel.reference),
             !relayChannel.isClosing
@@ -61,6 +63,7 @@ final class RelayedQueue {
     ) {
         guard let channel else { return publish(record, message, to: queues, kind: kind) }
         guard let relay = relays?.relay(of: channel.connection, to: home) else {
+            // The home is unreachable. Refuse the publish if it expects a confirm, and otherwise count it as dropped.
             if let number { return channel.settleConfirms(number, through: number, isRefused: true) }
             node.statistics.messages.dropUnroutable &+= 1
             channel.counters.dropUnroutable &+= 1
@@ -89,7 +92,8 @@ final class RelayedQueue {
     }
 
     /// Publishes a message that comes from the node itself. It gets a channel of its own, so that any confirm on that
-    /// channel is for this message.
+    /// channel is for this message. If the home is down or the relay has too many channels, nothing is sent and
+    /// `answerWhenPublished` reports the failure.
     private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], kind: PublishKind) {
         // A home that does not confirm must not exhaust the channel numbers.
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
@@ -101,7 +105,8 @@ final class RelayedQueue {
         send(record, message, to: queues, on: relayChannel, of: relay, kind: kind)
     }
 
-    /// Sends a message without asking for a confirm; see `PublishOrigin.notice`.
+    /// Sends a message without asking for a confirm; see `PublishOrigin.notice`. The message is dropped if the home is
+    /// down or the relay has too many channels.
     func notify(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
@@ -109,6 +114,7 @@ final class RelayedQueue {
         send(record, message, to: queues, on: relay.channelForNotices(), of: relay)
     }
 
+    /// Adds a message to the relay's outbox, which releases the record when it has been sent.
     private func send(
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on relayChannel: RelayChannel,
         of relay: Relay, kind: PublishKind = .ordinary
@@ -120,8 +126,10 @@ final class RelayedQueue {
         relay.noteSending()
     }
 
+    /// Commits what a client's channel has sent to the home in its transaction. Returns true if `end` must wait for the
+    /// home's answer, and false if there is nothing to commit.
     func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
-        guard let (relay, relayChannel) = openRelayChannel(for: channel), relayChannel.isUncommitted else {
+        guard let (relay, relayChannel) = usableRelayChannel(for: channel), relayChannel.isUncommitted else {
             return false
         }
         relay.commit(relayChannel, for: end)
@@ -129,7 +137,8 @@ final class RelayedQueue {
     }
 
     /// Answers a request of the control plane when the home has confirmed or refused the message that the node has just
-    /// published. The request is never retried at a new leader, which may lack the message.
+    /// published. If the message could not be sent, the request fails in a later task. It is never retried at a new
+    /// leader, which may lack the message.
     func answerWhenPublished(_ request: UInt64) {
         guard let relayChannel = publishing.take() else {
             let failure = NodeAnswer.failed(downException)
@@ -148,7 +157,7 @@ final class RelayedQueue {
     /// flight.
     func cancel(_ consumer: Consumer) -> Bool {
         // The consumer may be in `attaching`, if it is moving to this home and has not been accepted yet.
-        guard let (relay, relayChannel) = openRelayChannel(for: consumer.channel),
+        guard let (relay, relayChannel) = usableRelayChannel(for: consumer.channel),
             relayChannel.consumers[consumer.tag] === consumer || relayChannel.attaching[consumer.tag] === consumer
         else { return false }
         relayChannel.question = RelayChannel.Question(
@@ -157,8 +166,9 @@ final class RelayedQueue {
         return true
     }
 
+    /// Cancels a consumer at the home, after it has been stopped on this node while its channel stays open.
     func stopped(_ consumer: Consumer) {
-        guard let (relay, relayChannel) = openRelayChannel(for: consumer.channel),
+        guard let (relay, relayChannel) = usableRelayChannel(for: consumer.channel),
             relayChannel.consumers[consumer.tag] === consumer
         else { return }
         // Keep the consumer in `relayChannel.consumers` until the home confirms, so that deliveries still in flight can
@@ -168,7 +178,7 @@ final class RelayedQueue {
 
     /// Whether the home will report the end of a consumer. It does so after the consumer's last deliveries.
     func homeWillReportEnd(of consumer: Consumer) -> Bool {
-        openRelayChannel(for: consumer.channel)?.channel.consumers[consumer.tag] === consumer
+        usableRelayChannel(for: consumer.channel)?.channel.consumers[consumer.tag] === consumer
     }
 
     /// Starts a consumer at this home again, after the queue has moved here or the link was lost.
@@ -176,11 +186,8 @@ final class RelayedQueue {
         let client = consumer.channel
         guard client.phase == .open, let relay = relays?.relay(of: client.connection, to: home) else { return }
         let relayChannel = relay.channel(for: client)
-        guard relayChannel.consumers[consumer.tag] == nil, relayChannel.attaching[consumer.tag] == nil,
-            !relayChannel.isClosing
-        else {
-            return
-        }
+        let isTagInUse = relayChannel.consumers[consumer.tag] != nil || relayChannel.attaching[consumer.tag] != nil
+        guard !isTagInUse, !relayChannel.isClosing else { return }
         relay.requireMetadata(for: queue)
         relayChannel.attaching[consumer.tag] = consumer
         setPrefetch(consumer.prefetch, on: relayChannel, of: relay)
@@ -198,17 +205,23 @@ final class RelayedQueue {
         relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: relayChannel)
     }
 
+    /// Continues with the deliveries that wait in the relay of the consumer's connection.
     func resume(_ consumer: Consumer) { consumer.channel.connection.relays[home]?.resume() }
 
     // MARK: Requests
 
+    /// Forwards a request to the home, or postpones it if the home is down and a mirror can take over. Returns nil if
+    /// the answer comes later.
+    ///
+    /// - Throws: `NOT_FOUND` if the home is down and no mirror can take over.
     func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         var client: Channel?
         if case .channel(let reference) = origin {
             client = node.channel(reference)
             // The client's channel has ended.
             guard let client, client.phase == .open else { return .done }
-            // The queue has moved to another node, and the node that sent this request does not know it yet.
+            // A request that came over a relay is not relayed again. The queue has moved away from this node, and the
+            // sender does not know it yet.
             guard !client.connection.isRelay else { return .moved }
         }
         guard let relay = relayToHome(for: client) else {
@@ -242,10 +255,12 @@ final class RelayedQueue {
             guard let client else { return .done }
             setPrefetch(prefetch, on: relayChannel, of: relay)
             relayChannel.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
+            // The relay needs the home's `basic.consume-ok` even if the client does not want one.
             consume.noWait = false
             consume.queue = queue.name
             relay.send(consume, on: relayChannel)
         case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap:
+            // These requests are never sent to a queue's home.
             relayChannel.question = nil
             return .done
         }
@@ -258,7 +273,8 @@ final class RelayedQueue {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
         let maxWaitNanoseconds = Limits.proposalMilliseconds * 1_000_000
-        let isDownTooLong = mirrors.isDown(home, at: now - min(now, maxWaitNanoseconds))
+        let waitStart = now - min(now, maxWaitNanoseconds)
+        let isDownTooLong = mirrors.isDown(home, at: waitStart)
         return !isDownTooLong && mirrors.successor(in: mirroring, of: queue) != nil
     }
 

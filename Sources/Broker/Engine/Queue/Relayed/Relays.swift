@@ -19,12 +19,13 @@ final class Relays {
     private var sending: [UInt64] = []
     /// The relays that wait for newer metadata.
     private var waiting: [UInt64] = []
+    /// The metadata index at the last call of `metadataAdvanced`.
     private var seenIndex: UInt64 = 0
     /// The relays for requests of the control plane, by home and virtual host.
     private var forControl = NameTable<UInt64>()
     /// The mirrored queues whose local consumers and requests must be sent to the leader again, each with the metadata
     /// index that this node must apply first. `attachAt` is the time of the next attempt.
-    private var unattended: [UInt64: UInt64] = [:]
+    private var queuesToReattach: [UInt64: UInt64] = [:]
     private(set) var attachAt: UInt64?
 
     private static let nodeShift: UInt64 = 48
@@ -49,7 +50,7 @@ final class Relays {
         return relay
     }
 
-    /// The relay for requests of the control plane.
+    /// The relay for the control plane's requests in a virtual host, opened on first use; nil while the home is down.
     func relay(ofControlIn host: String, to home: UInt32) -> Relay? {
         let name = "\(home) \(host)"
         if let existingRelay = forControl[name].flatMap({ own[$0] }) { return existingRelay }
@@ -87,6 +88,8 @@ final class Relays {
 
     // MARK: Frames
 
+    /// Passes a frame from a peer to its relay, or opens this node's end of a new relay. `frame.group` is the relay's
+    /// number, which also tells which node opened it.
     func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         let number = frame.group
         let opener = UInt32(truncatingIfNeeded: number >> Self.nodeShift)
@@ -96,6 +99,7 @@ final class Relays {
         guard opener == peer else { throw .malformed }
         guard frame.kind == .relayOpen else {
             if let end = ends[number] { return try end.receive(frame) }
+            // The relay is unknown here. If the peer is still sending on it, tell the peer that it is closed.
             if frame.kind == .relayBytes { member.write(.relayClosed, number, to: peer) { _ in } }
             return
         }
@@ -132,6 +136,7 @@ final class Relays {
 
     /// Sends the bytes of the relays, after everything else in the tick.
     func send() {
+        // Sending can schedule relays again. Each number belongs to either `own` or `ends`.
         while !sending.isEmpty {
             let numbers = sending
             sending.removeAll(keepingCapacity: true)
@@ -142,6 +147,7 @@ final class Relays {
         }
     }
 
+    /// Lets the relay with this number continue when this node has applied more metadata.
     func waitForMetadata(_ number: UInt64) { waiting.append(number) }
 
     /// Resumes the relays that were waiting for newer metadata.
@@ -162,7 +168,7 @@ final class Relays {
     /// pause. This is needed if the leader lost them, or refused them because its metadata is still catching up after a
     /// restart. If the leader has changed, `index` is the metadata index that names the new leader.
     func attachLater(to queue: Queue, after index: UInt64 = 0) {
-        unattended[queue.id] = max(index, unattended[queue.id] ?? 0)
+        queuesToReattach[queue.id] = max(index, queuesToReattach[queue.id] ?? 0)
         attachAt = attachAt ?? node.now.nanoseconds + Limits.mirrorReviewNanoseconds
     }
 
@@ -171,14 +177,15 @@ final class Relays {
     func attachConsumers() {
         guard let deadline = attachAt, deadline <= node.now.nanoseconds else { return }
         attachAt = nil
-        let pendingQueues = unattended.sorted { $0.key < $1.key }
-        unattended = [:]
+        let pendingQueues = queuesToReattach.sorted { $0.key < $1.key }
+        queuesToReattach = [:]
         for (id, index) in pendingQueues {
             guard let queue = node.queue(id: id), let relayed = queue.relayed else { continue }
             guard index <= node.topology.index else {
                 attachLater(to: queue, after: index)
                 continue
             }
+            // A consumer that came over a relay is moved by its client's own node.
             for consumer in queue.subscribed where !consumer.channel.connection.isRelay {
                 relayed.attach(consumer)
             }

@@ -52,8 +52,8 @@ final class DirectIndex {
 extension [UInt64] {
     /// Removes a number from an ascending array.
     mutating func remove(ascending number: UInt64) {
-        let place = firstPlace { $0 >= number }
-        if place < count, self[place] == number { remove(at: place) }
+        let index = firstPlace { $0 >= number }
+        if index < count, self[index] == number { remove(at: index) }
     }
 }
 

@@ -12,8 +12,8 @@ final class Exchange {
     private var lastNumber: UInt64 = 0
     private var byNumber: [UInt64: Binding] = [:]
     private var numbers: [Binding: UInt64] = [:]
-    /// Numbers of all bindings, ascending.
-    private var order: [UInt64] = []
+    /// The numbers of all bindings, oldest first.
+    private var allNumbers: [UInt64] = []
     private var hadBinding = false
     private var policyChoice = PolicyChoice()
 
@@ -32,7 +32,7 @@ final class Exchange {
     var isSystem: Bool { name.isEmpty || name.hasPrefix("amq.") }
     var bindingCount: Int { numbers.count }
     /// All bindings, oldest first.
-    var bindings: [Binding] { order.compactMap { byNumber[$0] } }
+    var bindings: [Binding] { allNumbers.compactMap { byNumber[$0] } }
     /// The policy that applies to this exchange, or nil if none does.
     func policy(of policies: Policies) -> Policy? { policyChoice.current(in: policies, for: name, .exchange) }
 
@@ -51,7 +51,7 @@ final class Exchange {
         lastNumber += 1
         numbers[binding] = lastNumber
         byNumber[lastNumber] = binding
-        order.append(lastNumber)
+        allNumbers.append(lastNumber)
         index.insert(lastNumber, binding)
         hadBinding = true
         return true
@@ -64,20 +64,20 @@ final class Exchange {
     func unbind(_ binding: Binding) -> Bool {
         guard let number = numbers.removeValue(forKey: binding) else { return false }
         byNumber[number] = nil
-        order.remove(ascending: number)
+        allNumbers.remove(ascending: number)
         index.remove(number, binding)
         return true
     }
 
     /// The destinations of the bindings that match a message, oldest binding first.
     func destinations(_ routingKey: UnsafeRawBufferPointer, headers: FieldTable?) -> [Destination] {
-        let matching =
+        let matchingNumbers =
             switch index {
             case .direct(let index): index.match(routingKey)
-            case .fanout: order
+            case .fanout: allNumbers
             case .topic(let trie): trie.match(routingKey)
             case .headers(let index): index.match(headers ?? FieldTable())
             }
-        return matching.compactMap { byNumber[$0]?.destination }
+        return matchingNumbers.compactMap { byNumber[$0]?.destination }
     }
 }

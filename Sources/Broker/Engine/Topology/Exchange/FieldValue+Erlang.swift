@@ -34,7 +34,8 @@ extension FieldValue {
         }
     }
 
-    /// The value without quotes around text.
+    /// The value as RabbitMQ's error messages print it, with text unquoted. The elements of arrays and tables are
+    /// printed as Erlang tuples.
     var plainText: String {
         switch self {
         case .boolean(let flag): flag ? "true" : "false"
@@ -43,17 +44,18 @@ extension FieldValue {
         case .double(let value): "\(value)"
         case .decimal(let scale, let value): "{\(scale),\(value)}"
         case .timestamp(let seconds): "\(seconds)"
-        case .array(let values): "[" + values.map { "{\($0.erlangType),\($0.erlangText)}" }.joined(separator: ",") + "]"
+        case .array(let values): Self.erlangList(values.map { "{\($0.erlangType),\($0.erlangText)}" })
         case .table(let table):
-            "["
-                + table.pairs.map { "{<<\"\($0.name)\">>,\($0.value.erlangType),\($0.value.erlangText)}" }
-                .joined(separator: ",") + "]"
+            Self.erlangList(table.pairs.map { "{<<\"\($0.name)\">>,\($0.value.erlangType),\($0.value.erlangText)}" })
         case .void: "undefined"
         case .int8, .uint8, .int16, .uint16, .int32, .uint32, .int64: integer.map(String.init) ?? ""
         }
     }
 
-    /// Whether two headers match: the same value, whatever the width of a number (RabbitMQ compares with `==`).
+    private static func erlangList(_ elements: [String]) -> String { "[" + elements.joined(separator: ",") + "]" }
+
+    /// Whether two header values are equal under Erlang's `==`, which RabbitMQ uses. Numbers are compared by value
+    /// whatever their types, and a string equals a byte array with the same bytes.
     func isSameHeader(as other: FieldValue) -> Bool {
         switch (self, other) {
         case (.bytes(let left), .binary(let right)), (.binary(let left), .bytes(let right)): left == right

@@ -51,10 +51,11 @@ final class HeadersIndex {
     func insert(_ number: UInt64, _ match: HeadersMatch) { bindings.append((number, match)) }
 
     func remove(_ number: UInt64) {
-        let place = bindings.firstPlace { $0.number >= number }
-        if place < bindings.count, bindings[place].number == number { bindings.remove(at: place) }
+        let index = bindings.firstPlace { $0.number >= number }
+        if index < bindings.count, bindings[index].number == number { bindings.remove(at: index) }
     }
 
+    /// The numbers of the bindings that a message with these headers matches, oldest first.
     func match(_ headers: FieldTable) -> [UInt64] {
         bindings.compactMap { $0.match.matches(headers) ? $0.number : nil }
     }

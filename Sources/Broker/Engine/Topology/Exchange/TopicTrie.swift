@@ -7,20 +7,20 @@ final class TopicTrie {
     private final class Branch {
         let id: Int
         /// Whether the branch stands for `#`, which matches any number of words.
-        let takesAll: Bool
+        let isHash: Bool
         /// The child branches: `anyWord` for `*`, `anyWords` for `#`, and `children` for literal words, by word number.
         @exclusivity(unchecked) var anyWord: Branch?
         @exclusivity(unchecked) var anyWords: Branch?
         @exclusivity(unchecked) var children: [Int: Branch] = [:]
         /// Bindings whose pattern ends here, ascending.
         @exclusivity(unchecked) var numbers: [UInt64] = []
-        /// The value of `searches` when `addingHashBranches` last visited this branch, so that one search never
+        /// The value of `searchCount` when `addingHashBranches` last visited this branch, so that one search never
         /// adds it twice.
         @exclusivity(unchecked) var lastSearch = 0
 
-        init(id: Int, takesAll: Bool = false) {
+        init(id: Int, isHash: Bool = false) {
             self.id = id
-            self.takesAll = takesAll
+            self.isHash = isHash
         }
 
         var isUnused: Bool { children.isEmpty && anyWord == nil && anyWords == nil && numbers.isEmpty }
@@ -48,7 +48,7 @@ final class TopicTrie {
         let branches: [Branch]
         /// The bindings that match a key which ends here, ascending.
         let numbers: [UInt64]
-        /// The cached next states, by word number. The number 0 stands for any word that is in no pattern.
+        /// The cached next states, by word number.
         @exclusivity(unchecked) var next: [Int: State] = [:]
 
         init(_ branches: [Branch]) {
@@ -61,36 +61,40 @@ final class TopicTrie {
     /// The numbers of the two wildcards.
     private static var star: Int { -1 }
     private static var hash: Int { -2 }
+    /// The number of any word of a routing key that is in no pattern.
+    private static var unknownWord: Int { 0 }
     /// The maximum number of branches in all cached states. Beyond this the cache is emptied, because the number of
     /// states has no limit.
     static let maxRemembered = 65_536
 
     private let root = Branch(id: 0)
-    private var lastID = 0
+    private var lastBranchID = 0
     /// The literal words of all patterns. Each has a number, starting at 1, and a count of its uses.
     private var words: [ArraySlice<UInt8>: (number: Int, count: Int)] = [:]
-    private var lastWord = 0
+    private var lastWordNumber = 0
     /// The cached states, keyed by the sorted ids of their branches.
     private var states: [[Int]: State] = [:]
     private var start: State?
     private var cachedBranchCount = 0
-    private var searches = 0
+    private var searchCount = 0
 
     deinit { forgetStates() }
 
+    /// Adds the binding with this number, and creates any branches that its pattern needs.
     func insert(_ number: UInt64, pattern: [UInt8]) {
         forgetStates()
         var branch = root
-        for word in Self.words(pattern) {
-            let wordNumber = self.number(of: word) ?? lastWord + 1
+        for word in Self.splitWords(pattern) {
+            // A word that no pattern has used before gets the next free number. The wildcards have negative numbers.
+            let wordNumber = self.number(of: word) ?? lastWordNumber + 1
             let isLiteralWord = wordNumber > 0
             if isLiteralWord { words[word, default: (wordNumber, 0)].count += 1 }
-            lastWord = max(lastWord, wordNumber)
+            lastWordNumber = max(lastWordNumber, wordNumber)
             if let next = branch[wordNumber] {
                 branch = next
             } else {
-                lastID += 1
-                let next = Branch(id: lastID, takesAll: wordNumber == Self.hash)
+                lastBranchID += 1
+                let next = Branch(id: lastBranchID, isHash: wordNumber == Self.hash)
                 branch[wordNumber] = next
                 branch = next
             }
@@ -102,7 +106,7 @@ final class TopicTrie {
         forgetStates()
         var path: [(parent: Branch, word: Int)] = []
         var branch = root
-        for word in Self.words(pattern) {
+        for word in Self.splitWords(pattern) {
             guard let wordNumber = self.number(of: word), let next = branch[wordNumber] else { return }
             path.append((branch, wordNumber))
             branch = next
@@ -118,23 +122,24 @@ final class TopicTrie {
 
     /// Counts one use less for each literal word of a pattern, and forgets the words that no pattern uses any more.
     private func releaseWords(of pattern: [UInt8]) {
-        for word in Self.words(pattern) {
+        for word in Self.splitWords(pattern) {
             guard let usage = words[word] else { continue }
             words[word] = usage.count > 1 ? (usage.number, usage.count - 1) : nil
         }
     }
 
-    /// The bindings that match, oldest first, each once.
+    /// The numbers of the bindings that match a routing key, oldest first, each once. Moves from state to state word by
+    /// word, and caches each step that has not been taken before.
     func match(_ routingKey: UnsafeRawBufferPointer) -> [UInt64] {
         var state = start ?? state(of: [root])
         if start == nil { start = state }
-        for word in Self.words(Array(routingKey)) {
-            let number = words[word]?.number ?? 0
-            if let next = state.next[number] {
+        for word in Self.splitWords(Array(routingKey)) {
+            let wordNumber = words[word]?.number ?? Self.unknownWord
+            if let next = state.next[wordNumber] {
                 state = next
             } else {
-                let next = self.state(of: Self.branches(after: number, from: state.branches))
-                state.next[number] = next
+                let next = self.state(of: Self.branches(after: wordNumber, from: state.branches))
+                state.next[wordNumber] = next
                 state = next
             }
         }
@@ -147,6 +152,7 @@ final class TopicTrie {
         return word == [UInt8(ascii: "#")] ? Self.hash : words[word]?.number
     }
 
+    /// Empties the cache of states.
     private func forgetStates() {
         // Test `states`, not `start`. If the cache is emptied during a match, that match goes on adding states while
         // `start` is nil.
@@ -159,12 +165,14 @@ final class TopicTrie {
         cachedBranchCount = 0
     }
 
-    /// The state for these branches plus the `#` branches directly below them, because `#` also matches zero words.
+    /// The state for these branches plus the `#` branches directly below them, because `#` also matches zero words. A
+    /// new state is added to the cache, which is emptied first if it is full.
     private func state(of branches: [Branch]) -> State {
         let reachedBranches = addingHashBranches(to: branches)
         var ids = reachedBranches.map(\.id)
         ids.sort()
         if let cachedState = states[ids] { return cachedState }
+        // The state itself counts as one branch.
         cachedBranchCount += ids.count + 1
         if cachedBranchCount > Self.maxRemembered {
             forgetStates()
@@ -175,15 +183,16 @@ final class TopicTrie {
         return state
     }
 
-    /// These branches and the `#` branches directly below them, each once.
+    /// These branches and the chain of `#` branches below each of them, without duplicates. A branch whose `lastSearch`
+    /// equals `searchCount` has already been added by this call.
     private func addingHashBranches(to branches: [Branch]) -> [Branch] {
         var reachedBranches: [Branch] = []
         reachedBranches.reserveCapacity(2 * branches.count)
-        searches += 1
+        searchCount += 1
         for branch in branches {
             var next: Branch? = branch
-            while let branch = next, branch.lastSearch != searches {
-                branch.lastSearch = searches
+            while let branch = next, branch.lastSearch != searchCount {
+                branch.lastSearch = searchCount
                 reachedBranches.append(branch)
                 next = branch.anyWords
             }
@@ -197,7 +206,7 @@ final class TopicTrie {
         var reachedBranches: [Branch] = []
         reachedBranches.reserveCapacity(2 * branches.count)
         for branch in branches {
-            if branch.takesAll { reachedBranches.append(branch) }
+            if branch.isHash { reachedBranches.append(branch) }
             if let next = branch.children[word] { reachedBranches.append(next) }
             if let next = branch.anyWord { reachedBranches.append(next) }
         }
@@ -205,7 +214,7 @@ final class TopicTrie {
     }
 
     /// The words between the dots; an empty key has none.
-    private static func words(_ key: [UInt8]) -> [ArraySlice<UInt8>] {
+    private static func splitWords(_ key: [UInt8]) -> [ArraySlice<UInt8>] {
         key.isEmpty ? [] : key.split(separator: dot, omittingEmptySubsequences: false)
     }
 }

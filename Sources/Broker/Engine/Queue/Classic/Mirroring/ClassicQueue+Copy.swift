@@ -3,8 +3,8 @@ internal import WarrenJournal
 /// A mirror's copy of a queue. The messages are in `sorted`, in order, so they are delivered first if this node
 /// becomes the leader.
 extension ClassicQueue {
-    /// Adds a message from the leader, and takes over one reference to its record. Returns whether the message was
-    /// written to the journal.
+    /// Adds a message from the leader, unless the copy has it already, and takes over one reference to its record.
+    /// Returns whether the message was journaled, as a persistent message in a durable queue is.
     func addCopy(
         _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
     ) -> Bool {
@@ -51,7 +51,8 @@ extension ClassicQueue {
         raiseLastSequence(to: entry.sequence)
     }
 
-    /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
+    /// Removes all messages that are outside `leaderRanges`, the sequences that the leader holds. Returns the parts of
+    /// those ranges that this copy lacks.
     func keepOnly(_ leaderRanges: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var obsoleteSequences: [UInt64] = []
         _ = sorted.visit(limit: .max) { entry in
@@ -59,12 +60,13 @@ extension ClassicQueue {
             return true
         }
         for sequence in obsoleteSequences { endCopy(of: sequence) }
+        // If this mirror is promoted, it must not reuse the sequences of messages that it has not received yet.
         for range in leaderRanges { raiseLastSequence(to: range.upperBound) }
         return leaderRanges.subtracting(sorted.sequenceRuns)
     }
 
-    /// Empties the copy. The record `begunAnew` cancels all earlier records of the queue, so that the same messages can
-    /// be written again.
+    /// Empties the copy at the start of a new session. For a durable queue, also journals a record that cancels all its
+    /// earlier records, so that the same messages can be written again.
     func beginCopyAnew() {
         discardReady()
         deliveredUpTo = 0
@@ -76,7 +78,7 @@ extension ClassicQueue {
 }
 
 extension [ClosedRange<UInt64>] {
-    /// Whether any range contains the number. The ranges must be in ascending order.
+    /// Whether any range contains the number, found by binary search. The ranges must be in ascending order.
     func containsNumber(_ number: UInt64) -> Bool {
         var low = 0
         var high = count
@@ -87,13 +89,15 @@ extension [ClosedRange<UInt64>] {
         return low < count && self[low].lowerBound <= number
     }
 
-    /// These ranges without the others. Both lists must be in ascending order.
+    /// The parts of these ranges that none of `others` covers. Both lists must be in ascending order.
     func subtracting(_ others: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var result: [ClosedRange<UInt64>] = []
         var firstOverlap = 0
         for range in self {
+            // The lowest number in `range` that has been neither added to the result nor excluded.
             var start = range.lowerBound
             while firstOverlap < others.count, others[firstOverlap].upperBound < start { firstOverlap += 1 }
+            // Keep the gap before each overlapping range, and continue after that range.
             var index = firstOverlap
             while index < others.count, others[index].lowerBound <= range.upperBound {
                 if others[index].lowerBound > start { result.append(start...others[index].lowerBound - 1) }

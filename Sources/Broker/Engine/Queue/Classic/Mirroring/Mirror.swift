@@ -33,7 +33,8 @@ final class Mirror {
     private var lastSafe: UInt64 = 0
     /// The number of disk writes that have not completed yet.
     private var pendingWrites = 0
-    private var hasWritten = false
+    /// Whether anything has been journaled since the last call of `acknowledge`.
+    private var hasUnawaitedWrites = false
     private var isAcknowledgementScheduled = false
     /// Whether the leader has begun a session.
     private(set) var hasBegun = false
@@ -60,7 +61,8 @@ final class Mirror {
         assembly = nil
     }
 
-    /// Handles a frame from the leader.
+    /// Handles a frame from the leader: either the start of a new session, which replaces the current one, or
+    /// operations to apply and acknowledge. Operations of any other session are ignored.
     func receive(
         _ kind: ClusterFrame.Kind, _ header: MirrorHeader, _ payload: UnsafeRawBufferPointer, from peer: UInt32
     ) throws(ClusterFrame.Failure) {
@@ -73,28 +75,29 @@ final class Mirror {
             self.begin(begin)
             return
         }
-        guard header.session == self.header.session, header.epoch == self.header.epoch, peer == leader else {
-            return
-        }
+        let isCurrentSession = header.session == self.header.session && header.epoch == self.header.epoch
+        guard isCurrentSession, peer == leader else { return }
         var reader = ByteReader(payload)
         while reader.remaining > 0 { try applyOperation(&reader) }
         acknowledge()
     }
 
+    /// Starts a session. A mirror that is in sync keeps the messages that the leader holds too, and reports which ones
+    /// it lacks. A new mirror starts empty. Either may change the journal, so the acknowledgement waits for the disk.
     private func begin(_ begin: MirrorBegin) {
         lastApplied = begin.operation
         lastSafe = 0
         pendingWrites = 0
         if let leaderRanges = begin.held {
             let missingRanges = copy.keepOnly(leaderRanges)
-            hasWritten = true
+            hasUnawaitedWrites = true
             mirrors.member.write(.mirrorMissing, copy.queue.id, to: leader) {
                 header.encode(into: &$0)
                 MirrorRanges.encode(missingRanges, into: &$0)
             }
         } else {
             copy.beginCopyAnew()
-            hasWritten = true
+            hasUnawaitedWrites = true
         }
         copy.leaderDelivered(upTo: begin.deliveredUpTo)
         acknowledge()
@@ -102,11 +105,13 @@ final class Mirror {
 
     // MARK: Operations
 
+    /// Reads the next operation from a frame, and applies it to the copy.
     private func applyOperation(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
         guard let operation = reader.uint64(), let kind = reader.uint8().flatMap(MirrorOperation.Kind.init) else {
             throw .malformed
         }
         switch kind {
+        // These two return early, because a message counts as applied only once its whole body has arrived.
         case .message: return try receiveMessage(&reader, operation)
         case .chunk: return try receiveChunk(&reader)
         case .ended: try receiveRemovals(&reader)
@@ -116,8 +121,8 @@ final class Mirror {
             }
             copy.endCopies(in: range)
         case .delivered:
-            guard let sequence = reader.uint64() else { throw .malformed }
-            copy.leaderDelivered(upTo: sequence)
+            guard let arrival = reader.uint64() else { throw .malformed }
+            copy.leaderDelivered(upTo: arrival)
         }
         lastApplied = operation
     }
@@ -131,6 +136,8 @@ final class Mirror {
         while let sequence = sequences.uint64() { copy.endCopy(of: sequence) }
     }
 
+    /// Reads a message and adds it to the copy. A message with a chunked body is kept in `assembly` until its chunks
+    /// have followed, and no other message may arrive meanwhile.
     private func receiveMessage(_ reader: inout ByteReader, _ operation: UInt64) throws(ClusterFrame.Failure) {
         guard let message = MirrorOperation.Message(from: &reader), assembly == nil,
             let bytes = reader.bytes(message.size), let (record, shape) = node.store.allocate(mirrored: bytes)
@@ -139,6 +146,8 @@ final class Mirror {
         if shape.isChunked { self.assembly = assembly } else { addToCopy(assembly) }
     }
 
+    /// Stores the next chunk of the message in `assembly`, and adds the message to the copy after its last chunk.
+    /// Throws if no chunk is expected, or if it has the wrong size.
     private func receiveChunk(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
         guard var assembly = self.assembly, let count = reader.uint32().map({ Int($0) }),
             let start = reader.bytes(count)?.baseAddress,
@@ -159,28 +168,29 @@ final class Mirror {
 
     private func addToCopy(_ assembly: Assembly) {
         let wasJournaled = copy.addCopy(assembly.record, assembly.shape, assembly.message)
-        if wasJournaled { hasWritten = true }
+        if wasJournaled { hasUnawaitedWrites = true }
         lastApplied = max(lastApplied, assembly.operation)
     }
 
     // MARK: Acknowledging
 
-    /// Acknowledges the operations applied so far. If any of them wrote to the journal, the acknowledgement waits for
-    /// the disk.
+    /// Acknowledges the operations applied so far. If they or earlier operations wrote to the journal and the disk has
+    /// not finished, the acknowledgement waits for it.
     private func acknowledge() {
-        guard hasWritten || pendingWrites > 0 else { return markSafe(lastApplied) }
-        hasWritten = false
+        guard hasUnawaitedWrites || pendingWrites > 0 else { return markSafe(lastApplied) }
+        hasUnawaitedWrites = false
         pendingWrites += 1
         node.store.whenDurable(.mirrored(self, session: header.session, operation: lastApplied))
     }
 
-    /// Called when everything up to an operation is on disk.
+    /// Called when everything up to `operation` is on disk. Ignored if `session` has ended meanwhile.
     func durable(_ session: UInt64, _ operation: UInt64) {
         guard session == header.session else { return }
         pendingWrites -= 1
         markSafe(operation)
     }
 
+    /// Records that the operations up to this one may be acknowledged, and schedules that for the end of the tick.
     private func markSafe(_ operation: UInt64) {
         lastSafe = max(lastSafe, operation)
         guard !isAcknowledgementScheduled else { return }
@@ -188,10 +198,12 @@ final class Mirror {
         mirrors.noteAcknowledging(self)
     }
 
+    /// Called at the end of a tick. Tells the leader the last operation that is safe on this mirror.
     func sendAcknowledgement() {
         isAcknowledgementScheduled = false
         // `end` resets the epoch to 0.
-        guard header.epoch > 0, !copy.queue.isDeleted else { return }
+        let hasSession = header.epoch > 0
+        guard hasSession, !copy.queue.isDeleted else { return }
         mirrors.member.write(.mirrorAcknowledged, copy.queue.id, to: leader) {
             header.encode(into: &$0)
             $0.appendNumber(lastSafe)

@@ -9,7 +9,7 @@ private let sequenceLimit: UInt64 = 1 << 62
 ///
 ///     0   epoch            8 bytes
 ///     8   session          8 bytes    the number of the leader's session with this mirror
-///     16  index            8 bytes    of the metadata, at which the node is known to be a mirror
+///     16  index            8 bytes    the metadata index at which the node is known to be a mirror
 struct MirrorHeader {
     static let byteCount = 24
 
@@ -36,8 +36,8 @@ extension MirrorHeader {
 
 /// The start of a session.
 ///
-///     0   operation        8 bytes    the last one that is not sent to the mirror
-///     8   delivered        8 bytes    the highest delivered sequence
+///     0   operation        8 bytes    the mirror is sent the operations after this one
+///     8   delivered        8 bytes    the highest arrival number that has been delivered
 ///     16  keeps            1 byte     whether the mirror keeps its messages
 ///     17  held                        if so, the sequences that the leader holds, as `MirrorRanges`
 struct MirrorBegin {
@@ -59,10 +59,11 @@ extension MirrorBegin {
     /// Nil if the bytes are malformed.
     init?(_ payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
-        guard let operation = reader.uint64(), let delivered = reader.uint64(), let keeps = reader.uint8(),
+        guard let operation = reader.uint64(), let delivered = reader.uint64(), let keepsFlag = reader.uint8(),
             let ranges = MirrorRanges.decode(reader.rest)
         else { return nil }
-        self.init(operation: operation, deliveredUpTo: delivered, held: keeps == 0 ? nil : ranges)
+        let keepsMessages = keepsFlag != 0
+        self.init(operation: operation, deliveredUpTo: delivered, held: keepsMessages ? ranges : nil)
     }
 }
 
@@ -98,12 +99,13 @@ enum MirrorRanges {
 ///     message           a `Message` | the message as the journal holds it (`MessageRecord`)
 ///     ended             count 4 | each sequence 8
 ///     endedRange        first sequence 8 | last sequence 8
-///     delivered         sequence 8
+///     delivered         arrival number 8
 ///     chunk             size 4 | bytes
 enum MirrorOperation {
     /// The encoded sizes of operations, including their number and kind.
     static let endedRangeBytes = 25
     static let deliveredBytes = 17
+    /// The encoded size of an `ended` operation: 13 bytes for its number, kind and count, and 8 for each sequence.
     static func endedBytes(count: Int) -> Int { 13 + count * 8 }
 
     enum Kind: UInt8 {
@@ -113,7 +115,7 @@ enum MirrorOperation {
         case ended = 2
         /// All messages of a range have left the queue.
         case endedRange = 3
-        /// All messages up to a sequence have been delivered at least once.
+        /// The messages up to an arrival number may have been delivered.
         case delivered = 4
         /// The next part of the body of the preceding message.
         case chunk = 5

@@ -4,12 +4,14 @@ extension MirrorLeader {
     /// synchronising a mirror.
     func changesToRequest(at time: UInt64) -> [MirrorChange] {
         guard let mirroring else { return [] }
+        // An operator's request to synchronise is complete once no mirror lacks messages.
         if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
         if wantsSync { beginSync() }
         var kinds: [MirrorChange.Kind] = []
         for home in mirroring.mirrors where shouldRemoveMirror(on: home.node, at: time) {
             kinds.append(.lost(home.node))
         }
+        // Declare no mirror in sync while an open transaction holds operations back from the mirrors.
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {
             guard let session = session(mirror.node), hasAllEarlierMessages(session) else { continue }
             if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
@@ -37,17 +39,18 @@ extension MirrorLeader {
         session.phase == .streaming && session.hasAnswered && !session.isBehind
     }
 
-    /// Whether a mirror has caught up, given that it lacks no messages from before it joined. The first call makes new
-    /// confirms wait for the mirror. The mirror is in sync once it has also acknowledged all operations from before
-    /// that call.
+    /// Whether a mirror that has all messages from before it joined may now be listed as in sync.
+    ///
+    /// The first call makes new confirms wait for the mirror. Earlier confirms did not wait for it, so it is in sync
+    /// only once it has also acknowledged all operations from before that call.
     private func hasCaughtUp(_ session: MirrorSession) -> Bool {
-        if session.joinsAt == nil {
-            flushEnded()
-            session.joinsAt = lastOperation
-            session.isCounted = true
+        if session.inSyncOperation == nil {
+            flushPendingChanges()
+            session.inSyncOperation = lastOperation
+            session.isAwaitedByConfirms = true
         }
-        guard let joinsAt = session.joinsAt else { return false }
-        return session.acknowledged >= joinsAt
+        guard let inSyncOperation = session.inSyncOperation else { return false }
+        return session.acknowledged >= inSyncOperation
     }
 
     /// Whether the mirrors must be checked again later even if no event occurs, because one may come up, time out or
@@ -55,13 +58,14 @@ extension MirrorLeader {
     var isUnsettled: Bool {
         sessions.contains { session in
             let mayComeUp = session.phase == .waiting
-            let mayTimeOut = session.isCounted && session.silentSince != nil
+            let mayTimeOut = session.isAwaitedByConfirms && session.silentSince != nil
             if mayComeUp || mayTimeOut { return true }
             // The mirror may be synchronised later.
             return session.isBehind && wantsSync
         }
     }
 
+    /// Whether the mirror on `peer` is lost: its session has failed, its node is down, or it has never answered.
     private func shouldRemoveMirror(on peer: UInt32, at time: UInt64) -> Bool {
         failed.contains(peer) || mirrors.isDown(peer, at: time) || isSilent(peer)
     }
@@ -70,7 +74,9 @@ extension MirrorLeader {
     /// cannot reach the metadata leader, and so does not learn that it is a mirror. The node can rejoin as a new
     /// mirror, for which confirms do not wait.
     private func isSilent(_ peer: UInt32) -> Bool {
-        guard let session = session(peer), session.isCounted, let since = session.silentSince else { return false }
+        guard let session = session(peer), session.isAwaitedByConfirms, let since = session.silentSince else {
+            return false
+        }
         return mirrors.member.heartbeats - since >= Limits.mirrorSilenceHeartbeats
     }
 

@@ -11,14 +11,15 @@ extension MirrorLeader {
         mirrors.scheduleReview()
     }
 
-    /// Cancels the synchronisation at an operator's request. The mirror is removed and joins again, because a later
-    /// synchronisation would otherwise send it some messages twice.
+    /// Cancels the synchronisation at an operator's request. The mirror is treated as if it had gone down, so that it
+    /// is removed and joins again empty. A later synchronisation would otherwise send it some messages twice.
     func cancelSync() {
         isSyncAsked = false
         if let sync { peerDown(sync.session.node) }
     }
 
-    /// Sends one mirror a message from before it joined.
+    /// Queues a message from before a mirror joined for that mirror alone. This is not a new operation, so it reuses
+    /// the number of the last one.
     func send(_ entry: QueueEntry, to session: MirrorSession) {
         node.store.memory.retain(entry.record)
         session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
@@ -28,8 +29,9 @@ extension MirrorLeader {
     /// Adds an operation that changes nothing, and returns its number. A mirror that acknowledges this marker has all
     /// earlier operations.
     func appendMarker() -> UInt64 {
-        hasDelivered = true
-        flushEnded()
+        // The marker is a repeated `delivered` operation, which has no effect on a mirror.
+        hasUnsentDeliveries = true
+        flushPendingChanges()
         noteSending()
         return lastOperation
     }

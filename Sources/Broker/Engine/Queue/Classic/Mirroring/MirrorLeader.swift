@@ -69,11 +69,13 @@ final class MirrorLeader {
     /// The highest arrival number of any message that may have been delivered.
     private var delivered: UInt64 = 0
     /// Whether `delivered` still has to be sent to the mirrors.
-    var hasDelivered = false
+    var hasUnsentDeliveries = false
     /// Whether an operator has asked to synchronise the mirrors, and some still lack messages.
     var isSyncAsked = false
     private var isSendScheduled = false
 
+    /// Starts to lead a queue, and opens a session with each mirror in sync. If the queue already has messages,
+    /// deliveries wait until these mirrors have compared their copies with it.
     init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
         self.classic = classic
         self.mirrors = mirrors
@@ -81,7 +83,7 @@ final class MirrorLeader {
         epoch = mirroring.epoch
         let held = classic.heldRanges
         if !held.isEmpty, !mirroring.inSync.isEmpty { phase = .comparing(held: held) }
-        for home in mirroring.inSync { openSession(with: home.node, isCounted: true) }
+        for home in mirroring.inSync { openSession(with: home.node, isAwaitedByConfirms: true) }
     }
 
     var queue: Queue { classic.queue }
@@ -89,8 +91,12 @@ final class MirrorLeader {
 
     // MARK: Phases
 
-    /// Whether the queue must not deliver.
-    var isHoldingBack: Bool { if case .delivering = phase { isSuperseded } else { true } }
+    /// Whether the queue must not deliver: while mirrors are being compared or synchronised, and once this node has
+    /// been replaced as the leader.
+    var isHoldingBack: Bool {
+        guard case .delivering = phase else { return true }
+        return isSuperseded
+    }
     /// The synchronisation that is under way.
     var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
     private var hasEnded: Bool { if case .ended = phase { true } else { false } }
@@ -99,7 +105,7 @@ final class MirrorLeader {
     /// the missing messages of all mirrors in sync have been queued for sending.
     private func mirrorCompared() {
         guard case .comparing = phase else { return }
-        let isAnyMirrorPending = sessions.contains { $0.isCounted && $0.phase != .streaming }
+        let isAnyMirrorPending = sessions.contains { $0.isAwaitedByConfirms && $0.phase != .streaming }
         guard !isAnyMirrorPending else { return }
         phase = .delivering
         classic.resumeDeliveries()
@@ -108,8 +114,9 @@ final class MirrorLeader {
     /// Starts to send a new mirror the messages from before it joined. Only one mirror is synchronised at a time.
     func beginSync() {
         func needsSync(_ session: MirrorSession) -> Bool {
-            session.phase == .streaming && session.hasAnswered && session.isBehind && !session.isCounted
+            session.phase == .streaming && session.hasAnswered && session.isBehind && !session.isAwaitedByConfirms
         }
+        // A message that is being handed to a `basic.get` is neither ready nor unacknowledged, so it would be missed.
         guard case .delivering = phase, queue.pendingGets == 0, let session = sessions.first(where: needsSync)
         else { return }
         phase = .synchronising(MirrorSync(session, of: self, in: node))
@@ -118,8 +125,10 @@ final class MirrorLeader {
 
     /// Continues the synchronisation, and ends it once the mirror has everything.
     func continueSync() {
-        guard let isComplete = sync?.proceed(), isComplete, let session = sync?.session else { return }
-        session.predating = 0
+        let isComplete = sync?.proceed() ?? false
+        guard isComplete, let session = sync?.session else { return }
+        // The mirror lacks nothing now, so the next review can list it as in sync.
+        session.olderMessageCount = 0
         mirrors.scheduleReview()
         endSync()
     }
@@ -130,7 +139,7 @@ final class MirrorLeader {
         classic.resumeDeliveries()
     }
 
-    /// A mirror knows of a later leader: this node must not deliver any more.
+    /// Called when a mirror reports that there is a newer leader. This node stops delivering.
     func superseded() { isSuperseded = true }
 
     /// Stops leading the queue's mirrors.
@@ -152,31 +161,35 @@ final class MirrorLeader {
 
     func session(_ node: UInt32) -> MirrorSession? { sessions.first { $0.node == node } }
 
-    private func openSession(with peer: UInt32, isCounted: Bool) {
-        flushEnded()
+    /// Creates a session with the mirror on `peer`, and starts it if that node is up.
+    private func openSession(with peer: UInt32, isAwaitedByConfirms: Bool) {
+        // Deliveries and removals from before the session must not become operations of the new session.
+        flushPendingChanges()
         let session = MirrorSession(
-            node: peer, number: mirrors.newSessionNumber(), index: node.topology.index, isCounted: isCounted,
+            node: peer, number: mirrors.newSessionNumber(), index: node.topology.index,
+            isAwaitedByConfirms: isAwaitedByConfirms,
             after: lastOperation)
         sessions.append(session)
         sessions.sort { $0.node < $1.node }
         begin(session)
     }
 
-    /// Starts the session with a mirror, if it is up.
+    /// Sends a mirror the frame that starts its session, unless the session has begun already or the mirror is down.
     private func begin(_ session: MirrorSession) {
         guard session.phase == .waiting, mirrors.member.isUp(session.node) else { return }
         session.silentSince = mirrors.member.heartbeats
         let begin: MirrorBegin
-        if session.isCounted {
+        if session.isAwaitedByConfirms {
             // A mirror in sync keeps its messages, and reports which of the leader's messages it lacks.
             session.phase = .comparing
-            let held = if case .comparing(let held) = phase { held } else { [ClosedRange<UInt64>]() }
-            begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: held)
+            var heldRanges: [ClosedRange<UInt64>] = []
+            if case .comparing(let held) = phase { heldRanges = held }
+            begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: heldRanges)
         } else {
             // A new mirror starts empty, and is sent only the operations from now on.
             session.phase = .streaming
-            session.predating = classic.heldCount
-            session.predatesThrough = classic.lastArrival
+            session.olderMessageCount = classic.heldCount
+            session.lastArrivalBeforeJoin = classic.lastArrival
             begin = MirrorBegin(operation: lastOperation, deliveredUpTo: classic.deliveredUpTo, held: nil)
         }
         mirrors.member.write(.mirrorBegin, queue.id, to: session.node) {
@@ -203,8 +216,9 @@ final class MirrorLeader {
         failed.removeAll { !mirroring.isMirror($0) }
         failedInSync.removeAll { !mirroring.isMirror($0) }
         silentMirrors.removeAll { !mirroring.isMirror($0) }
-        for home in mirroring.inSync { session(home.node)?.isCounted = true }
+        for home in mirroring.inSync { session(home.node)?.isAwaitedByConfirms = true }
         openMissingSessions()
+        // Confirms and deliveries may have been waiting only for a mirror that has now been removed.
         releaseWaiters()
         mirrorCompared()
     }
@@ -223,21 +237,24 @@ final class MirrorLeader {
         for mirror in mirroring?.unsynchronised ?? [] where session(mirror.node) == nil {
             guard !failed.contains(mirror.node), !silentMirrors.contains(mirror.node), mirrors.member.isUp(mirror.node)
             else { continue }
-            openSession(with: mirror.node, isCounted: false)
+            openSession(with: mirror.node, isAwaitedByConfirms: false)
         }
     }
 
+    /// Called when a node has connected. Starts the session that waited for it, or opens one if it is a new mirror.
     func peerUp(_ peer: UInt32) {
         if let session = session(peer) { begin(session) }
         openMissingSessions()
     }
 
+    /// Called when a node has gone down. If it is a mirror, closes its session and lists it as failed, so that the next
+    /// review asks the metadata to remove it. If confirms waited for that mirror, they are held until then.
     func peerDown(_ peer: UInt32) {
         silentMirrors.removeAll { $0 == peer }
         guard let session = session(peer) else { return }
         close(session)
         failed.append(peer)
-        if session.isCounted { failedInSync.append(peer) }
+        if session.isAwaitedByConfirms { failedInSync.append(peer) }
         mirrorCompared()
         mirrors.scheduleReview()
     }
@@ -258,6 +275,8 @@ final class MirrorLeader {
         noteSending()
     }
 
+    /// Describes a message for sending to a mirror. Its expiry is converted to wall-clock time, because each node has
+    /// its own clock. The caller must retain the record.
     func content(of entry: QueueEntry) -> MirrorSession.Item.Content {
         let flags = UInt8(entry.flags & QueueEntry.persistent)
         return .message(
@@ -269,8 +288,9 @@ final class MirrorLeader {
     func ended(_ entry: QueueEntry) {
         ended.append(entry.sequence)
         sync?.ended(entry.sequence)
-        for session in sessions where session.isBehind && entry.arrival <= session.predatesThrough {
-            session.predating -= 1
+        // A mirror that joined after this message arrived now lacks one message fewer, and may have caught up.
+        for session in sessions where session.isBehind && entry.arrival <= session.lastArrivalBeforeJoin {
+            session.olderMessageCount -= 1
             if !session.isBehind { mirrors.scheduleReview() }
         }
         noteSending()
@@ -281,30 +301,34 @@ final class MirrorLeader {
     func deadLettered(_ entry: QueueEntry, as letter: Publish) {
         // Undo the removal that `ended` has just recorded.
         if ended.last == entry.sequence { ended.removeLast() }
+        // If a commit rejected the message, it must wait until the mirrors have dropped it.
         node.committing?.awaitMirroredDeadLetter()
         node.store.whenDurable(
             .deadLetter(MirroredDeadLetter(of: entry.sequence, in: self, as: letter, commit: node.committing)))
     }
 
-    /// The dead letter of a message is safe: the mirrors can drop the message.
+    /// Called when the dead letter of the message with this sequence is safely stored. Lets the mirrors drop the
+    /// message.
     func ended(_ sequence: UInt64) {
         guard !hasEnded else { return }
         ended.append(sequence)
         noteSending()
     }
 
-    /// Tells the mirrors that all ready messages have been purged. `countThrough` returns how many of them had an
-    /// arrival number up to the given one.
+    /// Tells the mirrors that all ready messages, which `ranges` cover, have been purged.
+    ///
+    /// - Parameter countThrough: Returns how many of the purged messages have at most the given arrival number. A new
+    ///   mirror no longer lacks those from before it joined.
     func purged(_ ranges: [ClosedRange<UInt64>], countThrough: (UInt64) -> Int) {
         guard !ranges.isEmpty else { return }
-        flushEnded()
+        flushPendingChanges()
         lastOperation += 1
         sync?.purged(ranges)
         for session in sessions {
             session.append(
                 lastOperation, .endedRanges(ranges), byteCount: ranges.count * MirrorOperation.endedRangeBytes)
             guard session.isBehind else { continue }
-            session.predating -= countThrough(session.predatesThrough)
+            session.olderMessageCount -= countThrough(session.lastArrivalBeforeJoin)
             if !session.isBehind { mirrors.scheduleReview() }
         }
         noteSending()
@@ -314,14 +338,15 @@ final class MirrorLeader {
     func delivered(upTo arrival: UInt64) {
         guard arrival > delivered else { return }
         delivered = arrival
-        hasDelivered = true
+        hasUnsentDeliveries = true
         noteSending()
     }
 
-    /// Turns the deliveries and removals collected so far into operations.
-    func flushEnded() {
-        if hasDelivered {
-            hasDelivered = false
+    /// Turns the deliveries and the removals collected since the last call into one operation each, and queues these
+    /// for every mirror.
+    func flushPendingChanges() {
+        if hasUnsentDeliveries {
+            hasUnsentDeliveries = false
             lastOperation += 1
             for session in sessions {
                 session.append(lastOperation, .delivered(delivered), byteCount: MirrorOperation.deliveredBytes)
@@ -334,19 +359,21 @@ final class MirrorLeader {
         ended.removeAll(keepingCapacity: true)
     }
 
+    /// Makes the node call `send` at the end of the tick.
     func noteSending() {
         guard !isSendScheduled else { return }
         isSendScheduled = true
         mirrors.noteSending(self)
     }
 
-    /// A transaction is about to change the queue. Until it is durable here, the mirrors are sent nothing more: the
-    /// next leader could otherwise have a part of a transaction that was never committed.
+    /// Called when a transaction is about to change the queue. The mirrors are sent no later operation until the
+    /// transaction is durable here, because the next leader could otherwise have part of a transaction that was never
+    /// committed.
     ///
     /// - Returns: Whether this is the transaction's first change in the queue.
     func holdBack(for end: TransactionEnd) -> Bool {
         guard !hasEnded, !openTransactions.contains(where: { $0.end === end }) else { return false }
-        flushEnded()
+        flushPendingChanges()
         openTransactions.append((end, lastOperation + 1))
         return true
     }
@@ -364,8 +391,9 @@ final class MirrorLeader {
     /// Sends each mirror its queued operations, as far as the limit on its unacknowledged bytes allows.
     func send() {
         isSendScheduled = false
-        if let sync, sync.hasReturned { continueSync() }
-        flushEnded()
+        // Messages that were requeued during a synchronisation may still have to be read from disk and sent.
+        if let sync, sync.hasRequeuedToSend { continueSync() }
+        flushPendingChanges()
         // Send nothing from the oldest open transaction onwards.
         let limit = openTransactions.first?.operation ?? .max
         for session in sessions { sendOperations(below: limit, to: session) }
@@ -382,7 +410,7 @@ final class MirrorLeader {
                 session.write(
                     below: limit, into: &bytes, in: node,
                     ready: { [self] in
-                        session.chunkIsThere()
+                        session.chunkWasRead()
                         noteSending()
                     })
             }
@@ -393,7 +421,7 @@ final class MirrorLeader {
     /// Closes the session of each new mirror that is far behind and has never answered. Its backlog would block
     /// publishers, and it may not learn for a long time that it is a mirror.
     private func closeSilentSessions() {
-        for session in sessions where !session.isCounted {
+        for session in sessions where !session.isAwaitedByConfirms {
             let hasNeverAnswered = !session.hasAnswered && !session.knowsItsRole
             guard hasNeverAnswered, session.backlog > Limits.mirrorBacklogBytes else { continue }
             close(session)
@@ -401,8 +429,8 @@ final class MirrorLeader {
         }
     }
 
-    /// This node is stopping. Operations that have been sent count as acknowledged, because the mirrors will receive
-    /// them but can no longer answer.
+    /// Called when this node is stopping. Operations that have been sent count as acknowledged, because the mirrors
+    /// will receive them but their answers would come too late.
     func nodeStops() {
         for session in sessions { session.acknowledgeSent(through: lastOperation) }
         releaseWaiters()
@@ -413,10 +441,12 @@ final class MirrorLeader {
 
     // MARK: Replies
 
+    /// Handles a mirror's reply: an acknowledgement, or its list of the messages that it lacks. A reply that belongs to
+    /// an earlier session is ignored.
     func receive(_ frame: ClusterFrame, _ header: MirrorHeader, from peer: UInt32) throws(ClusterFrame.Failure) {
-        // A silent mirror has answered at last. Its old session was closed, so open a new one.
-        if let place = silentMirrors.firstIndex(of: peer) {
-            silentMirrors.remove(at: place)
+        // If a silent mirror has answered at last, open a new session, because its old one was closed.
+        if let index = silentMirrors.firstIndex(of: peer) {
+            silentMirrors.remove(at: index)
             openMissingSessions()
             session(peer)?.knowsItsRole = true
             return
@@ -431,6 +461,8 @@ final class MirrorLeader {
         }
     }
 
+    /// Records a mirror's acknowledgement, which may allow more to be sent and confirms to be released. Throws if it
+    /// names an operation that does not exist yet.
     private func receiveAcknowledgement(
         _ payload: UnsafeRawBufferPointer, in session: MirrorSession
     ) throws(ClusterFrame.Failure) {
@@ -441,7 +473,7 @@ final class MirrorLeader {
         noteSending()
         releaseWaiters()
         // A new mirror may now be ready to be synchronised, or to be listed as in sync.
-        let mayHaveAdvanced = isFirstAnswer || session.joinsAt != nil
+        let mayHaveAdvanced = isFirstAnswer || session.inSyncOperation != nil
         if mayHaveAdvanced, let mirroring, !mirroring.isInSync(session.node) { mirrors.scheduleReview() }
         if sync?.session === session { continueSync() }
     }
@@ -452,7 +484,8 @@ final class MirrorLeader {
     ) throws(ClusterFrame.Failure) {
         guard session.phase == .comparing, let missingRanges = MirrorRanges.decode(payload) else { throw .malformed }
         session.phase = .fetching
-        copy(missingRanges.flatMap { classic.entries(in: $0) }, to: session)
+        let missingEntries = missingRanges.flatMap { classic.entries(in: $0) }
+        sendMissing(missingEntries, to: session)
     }
 
     /// Sends a mirror the messages that it lacks, followed by the later operations. Messages that are only on disk are
@@ -460,7 +493,7 @@ final class MirrorLeader {
     ///
     /// - Parameter warmEntries: The messages that are in memory so far. Their records are retained, because the queue
     ///   may drop or move them while the other messages are being read.
-    private func copy(_ entries: [QueueEntry], after warmEntries: [QueueEntry] = [], to session: MirrorSession) {
+    private func sendMissing(_ entries: [QueueEntry], after warmEntries: [QueueEntry] = [], to session: MirrorSession) {
         var warmEntries = warmEntries
         for entry in entries where !entry.isCold {
             node.store.memory.retain(entry.record)
@@ -471,17 +504,17 @@ final class MirrorLeader {
         classic.fetch(coldEntries) { [self, warmEntries] fetch in
             var warmEntries = warmEntries
             var entriesToRetry: [QueueEntry] = []
-            for (place, requestedEntry) in coldEntries.enumerated() {
+            for (index, requestedEntry) in coldEntries.enumerated() {
                 // The message may have been removed meanwhile, and its journal record with it.
                 guard !queue.isDeleted, let entry = classic.entry(requestedEntry.sequence) else { continue }
                 if !entry.isCold || entry.location != requestedEntry.location {
                     // Meanwhile the queue has loaded the message into memory itself, or compaction has moved it.
                     entriesToRetry.append(entry)
-                } else if let warmEntry = classic.warmed(entry, from: fetch, place) {
+                } else if let warmEntry = classic.warmed(entry, from: fetch, index) {
                     warmEntries.append(warmEntry)
                 }
             }
-            copy(entriesToRetry, after: warmEntries, to: session)
+            sendMissing(entriesToRetry, after: warmEntries, to: session)
         }
     }
 
@@ -492,6 +525,7 @@ final class MirrorLeader {
             for entry in warmEntries { node.store.release(entry.record) }
             return
         }
+        // Number them 0, because these messages precede this leader's first operation.
         session.prepend(warmEntries.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
         session.phase = .streaming
         noteSending()
@@ -500,20 +534,22 @@ final class MirrorLeader {
 
     // MARK: Waiting
 
-    /// Whether confirms must wait for a mirror.
+    /// Whether confirms must wait for the mirrors. They must if any mirror is in sync, is about to be, or has failed
+    /// while in sync and has not been removed yet.
     var mustWait: Bool {
         #if PLANTED_FAULTS
             if node.plantedFault == .confirmBeforeMirrors { return false }
         #endif
         if let mirroring, !mirroring.inSync.isEmpty { return true }
-        return !failedInSync.isEmpty || sessions.contains(where: \.isCounted)
+        return !failedInSync.isEmpty || sessions.contains(where: \.isAwaitedByConfirms)
     }
 
-    /// Waits until the mirrors in sync have acknowledged all operations so far.
+    /// Notifies `waiter` once the mirrors in sync have acknowledged all operations so far, or once this leader has
+    /// ended.
     func wait(_ waiter: MirrorWaiter) {
         if case .ended(let isDone) = phase { return notify(waiter, isDone: isDone) }
         // Turn pending removals into operations first, so that a commit also waits for its acks to reach the mirrors.
-        if case .commit = waiter { flushEnded() }
+        if case .commit = waiter { flushPendingChanges() }
         waiting.append(Waiting(operation: lastOperation, waiter: waiter))
         releaseWaiters()
     }
@@ -533,14 +569,18 @@ final class MirrorLeader {
         guard failedInSync.isEmpty else { return lastReleased }
         var acknowledgedByAll = lastOperation
         for home in mirroring?.inSync ?? [] {
+            // A mirror in sync that has no session cannot have acknowledged anything new.
             acknowledgedByAll = min(acknowledgedByAll, session(home.node)?.acknowledged ?? lastReleased)
         }
-        for session in sessions where session.isCounted {
+        // Also include the mirrors that the metadata is about to list as in sync.
+        for session in sessions where session.isAwaitedByConfirms {
             acknowledgedByAll = min(acknowledgedByAll, session.acknowledged)
         }
         return acknowledgedByAll
     }
 
+    /// Ends a wait for the mirrors. `isDone` is true for success, and false if another node leads the queue now and may
+    /// lack the changes.
     private func notify(_ waiter: MirrorWaiter, isDone: Bool) {
         switch waiter {
         case .confirm(let channel, let number):

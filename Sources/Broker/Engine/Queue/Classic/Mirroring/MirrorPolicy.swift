@@ -26,7 +26,7 @@ struct MirrorPolicy: Hashable, Sendable {
     /// Whether a mirror that is not in sync may ever become the leader.
     var mayLoseMessages: Bool { promotesUnsynchronised || promotesUnsynchronisedOnShutdown }
 
-    /// Reads a policy's settings; nil if it has none for mirrors.
+    /// Reads a policy's mirroring settings; nil if `ha-mode` is missing or unknown, or `ha-params` does not suit it.
     init?(_ policy: Policy?) {
         guard let definition = policy?.definition, let name = definition["ha-mode"]?.text else { return nil }
         switch (name, definition["ha-params"]) {

@@ -37,7 +37,7 @@ final class MirrorSession {
     let index: UInt64
     var phase = Phase.waiting
     /// Whether confirms wait for the mirror: it is in sync, or is about to be.
-    var isCounted: Bool
+    var isAwaitedByConfirms: Bool
     /// All operations up to this one have been acknowledged by the mirror.
     private(set) var acknowledged: UInt64
     /// Whether the mirror has answered. Before that it may not know that it is a mirror, and may hold an old copy.
@@ -47,20 +47,22 @@ final class MirrorSession {
     /// Whether the mirror has answered an earlier session. If so, it knows that it is a mirror, and publishers wait for
     /// it.
     var knowsItsRole = false
-    /// The mirror is in sync once it has acknowledged this operation.
-    var joinsAt: UInt64?
+    /// The operation that a new mirror must acknowledge to be in sync; nil until confirms start to wait for the mirror.
+    var inSyncOperation: UInt64?
     /// The number of messages from before the mirror joined that are still in the queue. As long as there are any, the
     /// mirror is not in sync.
-    var predating = 0
-    /// The highest arrival number that a message counted in `predating` can have.
-    var predatesThrough: UInt64 = 0
+    var olderMessageCount = 0
+    /// The highest arrival number that a message counted in `olderMessageCount` can have.
+    var lastArrivalBeforeJoin: UInt64 = 0
     private var items = Deque<Item>()
     /// The approximate number of bytes waiting to be sent.
     private(set) var waitingBytes = 0
+    /// The operations that have been sent but not acknowledged, with their sizes in bytes.
     private var inFlight = Deque<(operation: UInt64, bytes: Int)>()
     private var inFlightBytes = 0
     /// The index of the next chunk to send of the first message in `items`; 0 if none of its chunks has been sent.
     private var nextChunk = 0
+    /// Whether the first item is a chunked message that has been sent in part.
     private var hasBegunChunked = false
     private var isFetchingChunk = false
 
@@ -69,23 +71,26 @@ final class MirrorSession {
     /// The size of the id that a record has in place of a chunked body.
     private static let bodyIDBytes = 8
 
-    init(node: UInt32, number: UInt64, index: UInt64, isCounted: Bool, after operation: UInt64) {
+    /// Creates a session. A mirror that confirms wait for must acknowledge every operation. A new mirror is sent only
+    /// those after `operation`, so the earlier ones count as acknowledged.
+    init(node: UInt32, number: UInt64, index: UInt64, isAwaitedByConfirms: Bool, after operation: UInt64) {
         self.node = node
         self.number = number
         self.index = index
-        self.isCounted = isCounted
-        acknowledged = isCounted ? 0 : operation
+        self.isAwaitedByConfirms = isAwaitedByConfirms
+        acknowledged = isAwaitedByConfirms ? 0 : operation
     }
 
     /// Whether the mirror lacks messages from before it joined.
-    var isBehind: Bool { predating > 0 }
+    var isBehind: Bool { olderMessageCount > 0 }
 
+    /// Queues an operation for sending. `byteCount` is the approximate size of its content.
     func append(_ operation: UInt64, _ content: Item.Content, byteCount: Int) {
         items.append(Item(operation: operation, content: content, byteCount: byteCount + Self.overheadBytes))
         waitingBytes += byteCount + Self.overheadBytes
     }
 
-    /// Queues the messages that the mirror lacks ahead of all other operations.
+    /// Queues the messages that the mirror lacks ahead of all other operations, all under the number `operation`.
     func prepend(_ contents: [(content: Item.Content, byteCount: Int)], as operation: UInt64) {
         for (content, byteCount) in contents.reversed() {
             items.prepend(Item(operation: operation, content: content, byteCount: byteCount + Self.overheadBytes))
@@ -117,7 +122,8 @@ final class MirrorSession {
 
     /// Bytes that the mirror has not acknowledged.
     var backlog: Int { waitingBytes + inFlightBytes }
-    /// Whether the next operation can be sent now. Its number must be below `limit`.
+    /// Whether the next operation can be sent now: it is numbered below `limit`, it does not wait for a disk read, and
+    /// the mirror does not have too many unacknowledged bytes.
     func maySend(below limit: UInt64) -> Bool {
         guard phase == .streaming, let nextItem = items.first, nextItem.operation < limit, !isFetchingChunk else {
             return false
@@ -126,8 +132,8 @@ final class MirrorSession {
         return inFlightBytes < Limits.mirrorWindowBytes || hasBegunChunked
     }
 
-    /// Writes the next operations, as many as fit into about one frame. `ready` is called when a missing chunk has been
-    /// read back.
+    /// Encodes the next operations that are numbered below `limit`, as many as fit into about one frame, and counts
+    /// them as in flight. If a chunk must first be read from disk, stops there and calls `ready` when it has been read.
     func write(below limit: UInt64, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) {
         let start = bytes.count
         while bytes.count - start < Limits.relayPieceBytes, let item = items.first, item.operation < limit {
@@ -142,31 +148,32 @@ final class MirrorSession {
         }
     }
 
-    /// Writes an operation, or the next part of it. Returns whether it has been written completely.
+    /// Encodes an operation, or the next part of it, and returns whether it is complete. Only a message with a chunked
+    /// body takes several calls. `ready` is called when a chunk that was missing has been read from disk.
     private func write(_ item: Item, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) -> Bool {
-        func begin(_ kind: MirrorOperation.Kind) {
+        func writeOperationHeader(_ kind: MirrorOperation.Kind) {
             bytes.appendNumber(item.operation)
             bytes.append(kind.rawValue)
         }
         switch item.content {
         case .ended(let sequences):
-            begin(.ended)
+            writeOperationHeader(.ended)
             bytes.appendNumber(UInt32(sequences.count))
             for sequence in sequences { bytes.appendNumber(sequence) }
         case .endedRanges(let ranges):
             for range in ranges {
-                begin(.endedRange)
+                writeOperationHeader(.endedRange)
                 bytes.appendNumber(range.lowerBound)
                 bytes.appendNumber(range.upperBound)
             }
-        case .delivered(let sequence):
-            begin(.delivered)
-            bytes.appendNumber(sequence)
+        case .delivered(let arrival):
+            writeOperationHeader(.delivered)
+            bytes.appendNumber(arrival)
         case .message(let record, let sequence, let wallExpiry, let flags):
             let memory = UnsafeRawPointer(node.store.memory.bytes(of: record))
             let shape = MessageRecord.shape(of: memory)
             if !hasBegunChunked {
-                begin(.message)
+                writeOperationHeader(.message)
                 // For a chunked message, leave out the body's id; see `MirrorOperation.Kind.message`.
                 let count = shape.journaledBytes - (shape.isChunked ? Self.bodyIDBytes : 0)
                 MirrorOperation.Message(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: count)
@@ -177,7 +184,7 @@ final class MirrorSession {
             if shape.isChunked {
                 // Write only one chunk per call, because a chunk fills about one frame.
                 guard let chunk = nextChunkBytes(of: record, shape, in: node, ready: ready) else { return false }
-                begin(.chunk)
+                writeOperationHeader(.chunk)
                 bytes.appendNumber(UInt32(chunk.count))
                 bytes += chunk
                 guard advanceChunk(of: shape) else { return false }
@@ -209,10 +216,10 @@ final class MirrorSession {
         return true
     }
 
-    /// Allows sending again, once the chunk that it waited for has been read from disk.
-    func chunkIsThere() { isFetchingChunk = false }
+    /// Called when the chunk that the session waited for has been read from disk. Allows sending again.
+    func chunkWasRead() { isFetchingChunk = false }
 
-    /// The mirror has gone: nothing more is sent.
+    /// Ends the session: discards the unsent operations, and releases the messages among them.
     func end(in node: Node) {
         while let item = items.popFirst() {
             if case .message(let record, _, _, _) = item.content { node.store.release(record) }

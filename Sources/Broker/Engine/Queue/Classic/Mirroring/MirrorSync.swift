@@ -12,11 +12,12 @@ final class MirrorSync {
     private let node: Node
     /// The sequences of the messages that have been sent to the mirror and are still in the queue.
     private var copiedSequences: Set<UInt64> = []
-    /// The sequences of deliveries that clients settled before the sync had sent all unacknowledged messages, so that
-    /// it skips them. Requeued messages are included, because they are either sent as ready messages or have been
-    /// purged.
+    /// The deliveries that `sendUnacked` must skip, because clients have settled or requeued them since the
+    /// synchronisation began. A requeued message is sent as a ready one instead, unless it has been purged.
     private var settledSequences: Set<UInt64> = []
+    /// The sequence up to which the ready messages have been sent.
     private var scannedUpTo: UInt64 = 0
+    /// Whether the synchronisation is waiting for a disk read, or for the search of the unacknowledged deliveries.
     private var isReading = false
     private var hasSentReady = false
     /// Requeued messages that are only on disk, and still to be sent.
@@ -26,7 +27,7 @@ final class MirrorSync {
     private var readAttempts = 0
     private static let maxReadAttempts = 100
     /// The mirror has everything once it acknowledges this operation.
-    private var lastOperation: UInt64?
+    private var markerOperation: UInt64?
     private(set) var isOver = false
 
     init(_ session: MirrorSession, of leader: MirrorLeader, in node: Node) {
@@ -41,8 +42,9 @@ final class MirrorSync {
 
     // MARK: Copying
 
-    /// Sends messages until the mirror has `Limits.mirrorWindowBytes` unacknowledged bytes. Returns whether the mirror
-    /// has acknowledged all messages, which completes the synchronisation.
+    /// Takes the synchronisation as far as it can go without waiting for the disk or the mirror. It sends the requeued
+    /// and ready messages, then the unacknowledged ones, and finally a marker. Returns true once the mirror has
+    /// acknowledged that marker, which completes the synchronisation.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
         sendRequeued()
@@ -53,11 +55,11 @@ final class MirrorSync {
             sendUnacked()
             return false
         }
-        if let lastOperation { return session.acknowledged >= lastOperation }
+        if let markerOperation { return session.acknowledged >= markerOperation }
         // A closed channel requeues its deliveries over several ticks, so wait until every message from before the
         // mirror joined has been sent.
-        if hasSentUnacked, requeuedEntries.isEmpty, copiedSequences.count >= session.predating {
-            lastOperation = leader.appendMarker()
+        if hasSentUnacked, requeuedEntries.isEmpty, copiedSequences.count >= session.olderMessageCount {
+            markerOperation = leader.appendMarker()
         }
         return false
     }
@@ -67,14 +69,15 @@ final class MirrorSync {
     private func continueScanOfReady() {
         while !isReading, !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
-                after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
+                after: scannedUpTo, through: classic.highestSequence(ofArrival: session.lastArrivalBeforeJoin),
                 limit: node.sliceLimit(Limits.mirrorCopiedPerSlice))
             guard let lastEntry = entries.last else {
                 hasSentReady = true
                 return
             }
             scannedUpTo = lastEntry.sequence
-            sendReady(entries.filter { $0.arrival <= session.predatesThrough })
+            // With priorities, the range of sequences also covers newer messages, which the mirror already has.
+            sendReady(entries.filter { $0.arrival <= session.lastArrivalBeforeJoin })
         }
     }
 
@@ -82,9 +85,10 @@ final class MirrorSync {
     /// many unacknowledged bytes, or if some messages must first be read from disk.
     private func sendRequeued() {
         while !isReading, !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(requeuedEntries.suffix(node.sliceLimit(Limits.mirrorCopiedPerSlice)))
-            requeuedEntries.removeLast(part.count)
-            sendReady(part.compactMap { classic.entry($0.sequence) })
+            let batch = Array(requeuedEntries.suffix(node.sliceLimit(Limits.mirrorCopiedPerSlice)))
+            requeuedEntries.removeLast(batch.count)
+            // Look the messages up again, because they may have been loaded, moved or removed since.
+            sendReady(batch.compactMap { classic.entry($0.sequence) })
         }
     }
 
@@ -93,14 +97,15 @@ final class MirrorSync {
         readAndSend(entries, isMissingAFailure: true, currentEntry: { [self] entry in classic.entry(entry.sequence) })
     }
 
-    /// Sends the messages that clients hold, and those that wait to be dead-lettered.
+    /// Sends the messages that clients hold unacknowledged, and those that wait to be dead-lettered. Those that are
+    /// only on disk are collected first, and then read together.
     private func sendUnacked() {
         isReading = true
         var coldEntries: [QueueEntry] = []
         // Visiting the deliveries takes several ticks. A message that is in memory is sent at once, because it may be
         // moved or removed before the visit ends.
         func sendOrCollect(_ entry: QueueEntry) {
-            if entry.isCold { coldEntries.append(entry) } else { copy(entry) }
+            if entry.isCold { coldEntries.append(entry) } else { sendIfMissing(entry) }
         }
         _ = classic.rejected.visit(limit: .max) { entry in
             sendOrCollect(entry)
@@ -108,24 +113,30 @@ final class MirrorSync {
         }
         node.visitUnacked(
             { [self] _, entry, entryQueue, _, _ in
+                // Skip the deliveries of other queues, and those that an earlier leader made.
                 if entryQueue === queue, !queue.isStale(entry), !entry.isRelayed { sendOrCollect(entry) }
                 return nil
             },
             finished: { [self] _ in
                 isReading = false
                 guard !isOver else { return }
-                coldEntries.removeAll { $0.arrival > session.predatesThrough || settledSequences.contains($0.sequence) }
+                // Skip messages that arrived after the mirror joined, or that clients have settled meanwhile.
+                coldEntries.removeAll {
+                    $0.arrival > session.lastArrivalBeforeJoin || settledSequences.contains($0.sequence)
+                }
                 readUnacked(coldEntries)
             })
     }
 
+    /// Reads unacknowledged messages from disk and sends them. If compaction has moved some of them, `hasSentUnacked`
+    /// stays false, so that `proceed` searches for them again. After `maxReadAttempts`, a missing message counts as a
+    /// disk failure.
     private func readUnacked(_ entries: [QueueEntry]) {
         readAttempts += 1
         readAndSend(
             entries, isMissingAFailure: readAttempts >= Self.maxReadAttempts,
             currentEntry: { [self] entry in settledSequences.contains(entry.sequence) ? nil : entry }
         ) { [self] foundAll in
-            // If compaction has moved some of the messages, they are read again.
             guard foundAll || readAttempts >= Self.maxReadAttempts else { return }
             hasSentUnacked = true
             settledSequences = []
@@ -149,7 +160,7 @@ final class MirrorSync {
         completed: @escaping (Bool) -> Void = { _ in }
     ) {
         let coldEntries = entries.filter { $0.isCold && !copiedSequences.contains($0.sequence) }
-        for entry in entries where !entry.isCold { copy(entry) }
+        for entry in entries where !entry.isCold { sendIfMissing(entry) }
         guard !coldEntries.isEmpty else { return }
         isReading = true
         classic.fetch(coldEntries) { [self] fetch in
@@ -167,22 +178,23 @@ final class MirrorSync {
         }
     }
 
-    /// Sends the messages that `readAndSend` has fetched. Returns those that compaction has moved meanwhile, and
-    /// whether all others were found.
+    /// Sends the messages that `readAndSend` has read from disk; see there for the parameters. Returns those that
+    /// compaction has moved meanwhile, which must be read again, and whether all others were found.
     private func sendFetched(
         _ coldEntries: [QueueEntry], from fetch: JournalFetch, isMissingAFailure: Bool,
         currentEntry: (QueueEntry) -> QueueEntry?
     ) -> (movedEntries: [QueueEntry], foundAll: Bool) {
         var movedEntries: [QueueEntry] = []
         var foundAll = true
-        for (place, entry) in coldEntries.enumerated() {
+        for (index, entry) in coldEntries.enumerated() {
             guard let latestEntry = currentEntry(entry) else { continue }
             if !latestEntry.isCold {
-                copy(latestEntry)
+                // The queue has loaded the message itself meanwhile.
+                sendIfMissing(latestEntry)
             } else if latestEntry.location != entry.location {
                 movedEntries.append(latestEntry)
-            } else if let warmEntry = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
-                copy(warmEntry)
+            } else if let warmEntry = warmed(entry, from: fetch, index, isMissingAFailure: isMissingAFailure) {
+                sendIfMissing(warmEntry)
                 node.store.release(warmEntry.record)
             } else {
                 foundAll = false
@@ -203,8 +215,8 @@ final class MirrorSync {
 
     /// Sends the mirror a message from before it joined. Skips a message that is newer, is only on disk, or has been
     /// sent already.
-    func copy(_ entry: QueueEntry) {
-        guard !isOver, entry.arrival <= session.predatesThrough, !entry.isCold,
+    func sendIfMissing(_ entry: QueueEntry) {
+        guard !isOver, entry.arrival <= session.lastArrivalBeforeJoin, !entry.isCold,
             copiedSequences.insert(entry.sequence).inserted
         else { return }
         leader.send(entry, to: session)
@@ -213,24 +225,26 @@ final class MirrorSync {
     // MARK: Meanwhile
 
     /// Whether requeued messages wait to be sent.
-    var hasReturned: Bool { !requeuedEntries.isEmpty }
+    var hasRequeuedToSend: Bool { !requeuedEntries.isEmpty }
 
-    /// Makes sure that the mirror gets a requeued message: at once if it is in memory, and otherwise through
-    /// `requeuedEntries`.
+    /// Called when a message is requeued. Makes sure that the mirror gets it: at once if it is in memory, and otherwise
+    /// through `requeuedEntries`.
     func returned(_ entry: QueueEntry) {
         if !hasSentUnacked { settledSequences.insert(entry.sequence) }
-        guard entry.isCold else { return copy(entry) }
-        guard entry.arrival <= session.predatesThrough, !copiedSequences.contains(entry.sequence) else { return }
+        guard entry.isCold else { return sendIfMissing(entry) }
+        guard entry.arrival <= session.lastArrivalBeforeJoin, !copiedSequences.contains(entry.sequence) else { return }
         // The message is ready again, but the scan of the ready messages may already have passed its position.
         requeuedEntries.append(entry)
         leader.noteSending()
     }
 
+    /// Called when a message has left the queue. It no longer counts as copied, and `sendUnacked` must not send it.
     func ended(_ sequence: UInt64) {
         copiedSequences.remove(sequence)
         if !hasSentUnacked { settledSequences.insert(sequence) }
     }
 
+    /// Called when the messages in `ranges` have been purged. They no longer count as copied.
     func purged(_ ranges: [ClosedRange<UInt64>]) {
         copiedSequences = copiedSequences.filter { !ranges.containsNumber($0) }  // order-free: the result is a set.
     }

@@ -27,8 +27,10 @@ final class MirroredDeadLetter {
         self.commit = commit
     }
 
-    /// Called when the dead letter is on disk, or on the mirrors of one target queue. `isDone` is false if another node
-    /// leads that queue now and may lack the dead letter.
+    /// Called first when the dead letter is on this node's disk, and then each time the mirrors of one target queue
+    /// have it. Waits for the next target queue, or finishes after the last one.
+    ///
+    /// - Parameter isDone: False if another node now leads the current target queue, and may lack the dead letter.
     func stepEnded(isDone: Bool) {
         guard isDone else { return publishAgain() }
         currentTarget = pendingTargets.popLast()
@@ -36,12 +38,13 @@ final class MirroredDeadLetter {
         // The dead letter is safe in all target queues, so the mirrors may drop the original message.
         if let record = letter.message.record { leader.node.store.release(record) }
         leader.ended(sequence)
+        // The commit that rejected the message is complete only when the mirrors have removed the message too.
         if let commit { leader.wait(.commit(commit)) }
     }
 
     /// Sends the dead letter to the current leader of the target queue, which may then have it twice.
     private func publishAgain() {
-        // Wait until this node has applied all metadata changes that arrived together.
+        // Use a later task, so that this node first applies the rest of the current batch of metadata changes.
         leader.node.scheduleTask(
             .control { [self] node in
                 commitLetterAgain(in: node)
@@ -49,6 +52,8 @@ final class MirroredDeadLetter {
             })
     }
 
+    /// Publishes the dead letter to the current target queue again. It uses a transaction of the node's own, which
+    /// reaches the queue on any node and reports the result to `stepEnded`.
     private func commitLetterAgain(in node: Node) {
         // If the source queue has a new leader too, that leader still has the original message, so no dead letter is
         // needed.

@@ -5,7 +5,7 @@ internal import WarrenRaft
 /// come back.
 final class Mirrors {
     /// A frame from a leader that refers to metadata which this node has not applied yet.
-    private struct Waiting {
+    private struct WaitingFrame {
         let peer: UInt32
         let kind: ClusterFrame.Kind
         let payload: [UInt8]
@@ -22,11 +22,14 @@ final class Mirrors {
     /// For each other node, the time from which it counts as down unless it is connected.
     private var downFrom: [UInt32: UInt64]
     /// Other nodes that were stopped cleanly, with their incarnations.
-    private var stopped: [QueueHome] = []
+    private var cleanlyStopped: [QueueHome] = []
+    /// The leaders and the mirrors that have something to send at the end of this tick.
     private var sending: [MirrorLeader] = []
     private var acknowledging: [Mirror] = []
-    private var waiting: [UInt64: [Waiting]] = [:]
+    /// The frames that cannot be handled yet, by queue id, in the order of arrival.
+    private var waitingFrames: [UInt64: [WaitingFrame]] = [:]
     private var mayDispatchWaiting = false
+    /// The metadata index at which `waitingFrames` was last retried.
     private var seenIndex: UInt64 = 0
     /// Whether a pass of `disownDeliveries` is under way, and whether another one must follow.
     private var isDisowning = false
@@ -42,6 +45,7 @@ final class Mirrors {
         self.member = member
         // The incarnation in the upper half keeps session numbers unique across restarts.
         lastSession = member.configuration.incarnation << 32
+        // Give the other nodes time to connect before they count as down.
         let graceEnd = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
         downFrom = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, graceEnd) })
     }
@@ -62,11 +66,14 @@ final class Mirrors {
         node == member.configuration.node ? member.home : member.upHomes.first { $0.node == node }
     }
 
-    /// A node was stopped cleanly and is about to go down.
-    func stopping(_ home: QueueHome) { stopped.append(home) }
+    /// Called when another node announces a clean stop. `successor` then applies `ha-promote-on-shutdown` instead of
+    /// `ha-promote-on-failure` to its queues.
+    func stopping(_ home: QueueHome) { cleanlyStopped.append(home) }
 
+    /// Called when a node has connected. Starts the sessions with its mirrors, and moves this node's consumers back to
+    /// the queues that it leads.
     func peerUp(_ peer: UInt32) {
-        stopped.removeAll { $0.node == peer }
+        cleanlyStopped.removeAll { $0.node == peer }
         for queue in mirroredQueues {
             queue.mirrorLeader?.peerUp(peer)
             if queue.home?.node == peer { queue.reattachConsumers() }
@@ -74,11 +81,13 @@ final class Mirrors {
         scheduleReview()
     }
 
+    /// Called when a node has gone down. Discards its waiting frames, and ends all sessions with it. The review that
+    /// follows replaces it as a mirror or a leader.
     func peerDown(_ peer: UInt32) {
         downFrom[peer] = node.now.nanoseconds
-        for id in waiting.keys.sorted() {
-            let otherFrames = waiting[id, default: []].filter { $0.peer != peer }
-            waiting[id] = otherFrames.isEmpty ? nil : otherFrames
+        for id in waitingFrames.keys.sorted() {
+            let otherFrames = waitingFrames[id, default: []].filter { $0.peer != peer }
+            waitingFrames[id] = otherFrames.isEmpty ? nil : otherFrames
         }
         for queue in mirroredQueues {
             queue.mirrorLeader?.peerDown(peer)
@@ -88,10 +97,11 @@ final class Mirrors {
     }
 
     private var mirroredQueues: [Queue] {
-        node.topology.queues.slots.compactMap { $0 }.filter { $0.mirroring != nil }
+        node.topology.queues.slots.compactMap { $0 }.filter { queue in queue.mirroring != nil }
     }
 
-    /// Called when the queues have been restored from the journal, and whenever this node can reach a majority again.
+    /// Called whenever this node starts serving with up-to-date metadata. The first time, its queues have just been
+    /// restored from the journal, so it starts to lead or mirror them. It always schedules a review of the mirrors.
     func caughtUp() {
         if !isRestored {
             isRestored = true
@@ -103,33 +113,38 @@ final class Mirrors {
 
     // MARK: Frames
 
+    /// Passes a mirroring frame to this node's mirror or leader of the queue, whose id is `frame.group`. A leader's
+    /// frame waits until this node has restored its queues and applied the metadata that the frame refers to.
     func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let header = MirrorHeader(frame.payload) else { throw .malformed }
         switch frame.kind {
         case .mirrorBegin, .mirrorOperations:
             // A frame must not overtake earlier frames for the same queue that are still waiting.
-            let canDispatch = isRestored && waiting[frame.group] == nil && node.topology.index >= header.index
+            let canDispatch = isRestored && waitingFrames[frame.group] == nil && node.topology.index >= header.index
             guard canDispatch else {
-                waiting[frame.group, default: []].append(
-                    Waiting(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
+                waitingFrames[frame.group, default: []].append(
+                    WaitingFrame(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
                 return
             }
             try dispatch(frame.kind, frame.group, frame.payload, header, from: peer)
         case .mirrorRefused:
+            // A mirror knows a later epoch, so another leader has taken over.
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
             leader.superseded()
         default:
+            // All other frames are replies from a mirror. Ignore those that were meant for a leader of another epoch.
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, leader.epoch == header.epoch else { return }
             try leader.receive(frame, header, from: peer)
         }
     }
 
-    /// Hands a leader's frame to the mirror.
+    /// Hands a leader's frame to this node's mirror of the queue with this `id`. If the frame is from an earlier epoch,
+    /// tells the sender instead that it is no longer the leader.
     private func dispatch(
         _ kind: ClusterFrame.Kind, _ id: UInt64, _ payload: UnsafeRawBufferPointer, _ header: MirrorHeader,
         from peer: UInt32
     ) throws(ClusterFrame.Failure) {
-        // The queue has been deleted meanwhile.
+        // Ignore the frame if the queue has been deleted meanwhile.
         guard let queue = node.queue(id: id), let mirroring = queue.mirroring else { return }
         guard header.epoch >= mirroring.epoch else {
             member.write(.mirrorRefused, id, to: peer) {
@@ -147,28 +162,29 @@ final class Mirrors {
     /// Hands the waiting frames to their mirrors, stopping at frames that refer to metadata not yet applied here.
     private func dispatchWaiting() {
         mayDispatchWaiting = false
-        for id in waiting.keys.sorted() {
-            var frames = waiting.removeValue(forKey: id) ?? []
+        for id in waitingFrames.keys.sorted() {
+            var frames = waitingFrames.removeValue(forKey: id) ?? []
             while let frame = frames.first, dispatchIfReady(frame, toQueue: id) { frames.removeFirst() }
-            if !frames.isEmpty { waiting[id] = frames }
+            if !frames.isEmpty { waitingFrames[id] = frames }
         }
     }
 
     /// Hands a waiting frame to its mirror. Returns false if it refers to metadata that is not applied here yet.
-    private func dispatchIfReady(_ frame: Waiting, toQueue id: UInt64) -> Bool {
+    private func dispatchIfReady(_ frame: WaitingFrame, toQueue id: UInt64) -> Bool {
         frame.payload.withUnsafeBytes { payload in
             // The header was validated on arrival, so only the index check can fail here.
             guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
             do throws(ClusterFrame.Failure) {
                 try dispatch(frame.kind, id, payload, header, from: frame.peer)
             } catch {
+                // The frame is malformed. Its receive call has long returned, so reset the link here.
                 member.linkReset(frame.peer)
             }
             return true
         }
     }
 
-    /// Makes the next tick retry the frames in `waiting`, because a mirror here may be able to accept them now.
+    /// Makes the next tick retry the frames in `waitingFrames`, because a mirror here may be able to accept them now.
     func retryWaitingFrames() { mayDispatchWaiting = true }
 
     func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
@@ -177,7 +193,8 @@ final class Mirrors {
     /// Whether there is more to send in the next tick.
     var isBusy: Bool { !sending.isEmpty }
 
-    /// Called at the end of a tick: sends acknowledgements and operations.
+    /// Called at the end of a tick. Sends the pending acknowledgements and operations. Then pauses this node's
+    /// publishers if a mirror has too large a backlog, or resumes them once the mirrors have caught up.
     func send() {
         let mirrors = acknowledging
         acknowledging.removeAll(keepingCapacity: true)
@@ -194,8 +211,9 @@ final class Mirrors {
 
     /// Resumes the publishers that a mirror's backlog has paused, once all backlogs are down to half of the limit.
     private func resumePublishersIfCaughtUp() {
-        let isStillBehind = mirroredQueues.contains {
-            ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2
+        let isStillBehind = mirroredQueues.contains { queue in
+            let backlog = queue.mirrorLeader?.backlog ?? 0
+            return backlog > Limits.mirrorBacklogBytes / 2
         }
         guard !isStillBehind else { return }
         node.isMirrorBehind = false
@@ -203,7 +221,7 @@ final class Mirrors {
         if !node.alarms.isRaised { node.resumeReading() }
     }
 
-    /// This node is stopping: stops waiting for mirrors that have been sent everything.
+    /// Called when this node is stopping. Its leaders stop waiting for acknowledgements of what they have already sent.
     func nodeStops() { for queue in mirroredQueues { queue.mirrorLeader?.nodeStops() } }
 
     // MARK: Deliveries
@@ -211,11 +229,16 @@ final class Mirrors {
     /// Permanently marks as stale the unacknowledged deliveries that this node made in an earlier term as a queue's
     /// leader. `QueueEntry.oddTerm` is not enough, because that single bit has the same value again two terms later.
     func disownDeliveries() {
-        guard !isDisowning else { return mustDisownAgain = true }
+        // A pass takes several ticks, and may be past the newly stale deliveries already, so another must follow.
+        guard !isDisowning else {
+            mustDisownAgain = true
+            return
+        }
         isDisowning = true
         node.visitUnacked(
             { _, entry, queue, _, _ in
-                !entry.isRelayed && queue.isStale(entry) ? entry.disowned : nil
+                let isOwnStaleDelivery = !entry.isRelayed && queue.isStale(entry)
+                return isOwnStaleDelivery ? entry.disowned : nil
             },
             finished: { [self] _ in
                 isDisowning = false
@@ -234,7 +257,10 @@ final class Mirrors {
     /// such time.
     var nextDeadline: UInt64? { member.isServing ? reviewAt : nil }
 
+    /// Called in every tick. Retries the waiting frames if they may be acceptable now, and reviews the queues' mirrors
+    /// and leaders if a review is due.
     func advance() {
+        // The cached numbers of queues per node are valid for only one tick.
         load = nil
         let hasNewMetadata = seenIndex != node.topology.index
         if isRestored, mayDispatchWaiting || hasNewMetadata {
@@ -249,28 +275,29 @@ final class Mirrors {
     /// Requests the changes of leaders and mirrors that the queues need, and schedules another review if necessary.
     private func reviewQueues(at time: UInt64) {
         var changes: [MirrorChange] = []
-        var isUnsettled = false
+        var needsAnotherReview = false
         let mayPromote = member.metadata.replica.isLeader
         for queue in node.topology.queues.slots {
             guard let queue, queue.mayBeMirrored else { continue }
             if let leader = queue.mirrorLeader {
                 changes += leader.changesToRequest(at: time)
-                if leader.isUnsettled { isUnsettled = true }
+                if leader.isUnsettled { needsAnotherReview = true }
             } else if queue.isLocal {
                 changes += initialChanges(for: queue)
             } else if let mirroring = queue.mirroring, mirroring.isMirrored, !member.isUp(mirroring.leader.node) {
                 // Only the leader of the metadata promotes a mirror. This node keeps checking, because it may become
                 // that leader.
-                isUnsettled = true
+                needsAnotherReview = true
                 if mayPromote, let change = promotion(for: queue, mirroring, at: time) { changes.append(change) }
             }
         }
         request(changes, at: time)
-        if isUnsettled || !changes.isEmpty { reviewAt = reviewAt ?? time + Limits.mirrorReviewNanoseconds }
+        // A proposal may be lost, so check again after requesting changes too. Keep a review that is already scheduled.
+        if needsAnotherReview || !changes.isEmpty { reviewAt = reviewAt ?? (time + Limits.mirrorReviewNanoseconds) }
     }
 
-    /// The change that replaces a queue's failed leader; nil if it does not count as down yet or no mirror can take
-    /// over.
+    /// The change that replaces a queue's failed leader. Nil if the leader does not count as down yet, if no mirror can
+    /// take over, or if the metadata does not say yet whether that mirror lost data in a restart.
     private func promotion(for queue: Queue, _ mirroring: QueueMirroring, at time: UInt64) -> MirrorChange? {
         guard isDown(mirroring.leader.node, at: time), let newLeader = successor(in: mirroring, of: queue),
             member.metadata.applied.hasStarted(newLeader)
@@ -280,7 +307,7 @@ final class Mirrors {
 
     /// Proposes the changes to the metadata log, except those that were proposed only recently.
     private func request(_ changes: [MirrorChange], at time: UInt64) {
-        // Requests that are no longer wanted are forgotten.
+        // Rebuild `requestedAt` from the current changes, so that those that are no longer wanted are forgotten.
         var requestTimes: [MirrorChange: UInt64] = [:]
         var dueChanges: [MirrorChange] = []
         for change in changes {
@@ -313,10 +340,14 @@ final class Mirrors {
     /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
     /// not restarted since it was in sync. If there is none and the policy allows it, a mirror that is not in sync.
     func successor(in mirroring: QueueMirroring, of queue: Queue) -> QueueHome? {
-        let candidates = mirroring.inSync.compactMap { home in upHome(home.node).map { (recorded: home, current: $0) } }
+        // A mirror has restarted if its current incarnation differs from the one that the metadata has recorded.
+        var candidates: [(recorded: QueueHome, current: QueueHome)] = []
+        for recorded in mirroring.inSync {
+            if let current = upHome(recorded.node) { candidates.append((recorded, current)) }
+        }
         if let neverRestarted = candidates.first(where: { $0.recorded == $0.current }) { return neverRestarted.current }
         if let restarted = candidates.first { return restarted.current }
-        let wasStoppedCleanly = stopped.contains(mirroring.leader)
+        let wasStoppedCleanly = cleanlyStopped.contains(mirroring.leader)
         guard let policy = queue.mirrorPolicy else { return nil }
         let mayPromoteUnsynchronised =
             wasStoppedCleanly ? policy.promotesUnsynchronisedOnShutdown : policy.promotesUnsynchronised
@@ -324,8 +355,9 @@ final class Mirrors {
         return mirroring.unsynchronised.lazy.compactMap { self.upHome($0.node) }.first
     }
 
-    /// If the policy names the nodes and the leader is not one of them, a mirror in sync on a named node becomes the
-    /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
+    /// The mirror that should take over because the policy lists nodes by name and the leader is not among them
+    /// (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders). It is the oldest mirror in sync on
+    /// a listed node. Nil if no change is needed, or if that mirror is not available yet.
     func preferredLeader(insteadOf leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
         guard case .nodes(let names)? = queue.mirrorPolicy?.mode else { return nil }
         func isNamed(_ number: UInt32) -> Bool { names.contains(node.nodeName(number)) }
@@ -371,13 +403,16 @@ final class Mirrors {
     /// mirrors to `load`, so that the queues placed in one tick do not all get the same nodes.
     private func chooseLeastLoaded(_ count: Int, from candidates: [UInt32]) -> ArraySlice<UInt32> {
         var queueCounts = load ?? countLoad()
-        let nodesByLoad = candidates.sorted { (queueCounts[$0] ?? 0, $0) < (queueCounts[$1] ?? 0, $1) }
+        let nodesByLoad = candidates.sorted { left, right in
+            (queueCounts[left] ?? 0, left) < (queueCounts[right] ?? 0, right)
+        }
         let chosenNodes = nodesByLoad.prefix(count)
         for node in chosenNodes { queueCounts[node, default: 0] += 1 }
         load = queueCounts
         return chosenNodes
     }
 
+    /// Counts how many queues each node leads or mirrors, by node number.
     private func countLoad() -> [UInt32: Int] {
         var load: [UInt32: Int] = [:]
         for queue in node.topology.queues.slots {

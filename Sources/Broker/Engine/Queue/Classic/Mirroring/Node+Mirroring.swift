@@ -3,7 +3,8 @@ internal import WarrenManagementModel
 
 /// Applies changes of mirrored queues from the metadata.
 extension Node {
-    /// Applies a change of a queue's leader or mirrors.
+    /// Applies a change of a queue's leader or mirrors from the metadata log entry at `index`. Ignores a change that is
+    /// no longer possible, or that was requested in another epoch, under a different leader.
     func apply(_ change: MirrorChange, at index: UInt64) {
         guard let queue = queue(id: change.queue), queue.mayBeMirrored,
             var mirroring = queue.mirroring ?? queue.initialMirroring, mirroring.epoch == change.epoch
@@ -13,10 +14,11 @@ extension Node {
         if isApplied { queue.mirroringChanged(to: mirroring) }
     }
 
-    /// A node has restarted: it no longer counts as a mirror of the queues whose messages it has lost, and a mirror may
-    /// take over the queues that it led. Call this before the node's transient queues are deleted.
+    /// Called when the metadata records that a node has restarted. The node stops being a mirror of the queues whose
+    /// messages it has lost, and a mirror may take over the queues that it led. Must be called before the node's
+    /// transient queues are deleted.
     ///
-    /// - Parameter up: The other nodes that were up at that time.
+    /// - Parameter up: The other nodes that were up at the time of the restart.
     func mirrorsStarted(on restartedNode: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
         for queue in queuesByAge {
             guard let mirroring = queue.mirroring,
@@ -29,7 +31,8 @@ extension Node {
         cluster?.mirrors.scheduleReview()
     }
 
-    /// Promotes a mirror of each transient queue that was led by a node that has gone down.
+    /// Called when the metadata records that the node `home` is down. Promotes a mirror of each transient queue that it
+    /// led, because the queue would otherwise be deleted. A queue led by a later incarnation of the node is left alone.
     func mirrorsEnded(on home: QueueHome, at index: UInt64) {
         for queue in queuesByAge where !queue.isDurable {
             guard let mirroring = queue.mirroring, mirroring.leader.node == home.node,
@@ -43,6 +46,7 @@ extension Node {
     /// Sets up the mirrors of a newly declared queue, if it is to have any.
     func beginMirrors(of queue: Queue) {
         guard let cluster, queue.mayBeMirrored else { return }
+        // The mirrors chosen with the declaration are in sync from the start, because the queue is still empty.
         if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {
             queue.mirroringChanged(
                 to: QueueMirroring(leader: home, index: queue.id, inSync: queue.settings.mirrors))
@@ -59,15 +63,16 @@ extension Node {
         topology.queues.slots.compactMap { $0 }.sorted { $0.id < $1.id }
     }
 
-    /// Puts a promotion on the timeline.
+    /// Records on the failover timeline that this node has become a queue's leader. `requeued` is the number of
+    /// messages that clients of the old leader may have held unacknowledged.
     func recordPromotion(of queue: Queue, wasInSync: Bool, requeued: Int) {
         guard let recorder, isServing else { return }
-        let kept = wasInSync ? "" : "it was not in sync: messages may be lost; "
+        let lossWarning = wasInSync ? "" : "it was not in sync: messages may be lost; "
         recorder.note(
             ClusterTimeline.Event(
                 at: now.milliseconds, kind: .promoted, node: configuration.name, vhost: queue.virtualHost.name,
                 queue: queue.name, term: Int(clamping: queue.mirroring?.epoch ?? 0),
-                text: "\(kept)\(requeued) unacked requeued"))
+                text: "\(lossWarning)\(requeued) unacked requeued"))
     }
 
     /// Records on the timeline which mirrors of a queue led by this node were lost, and which are in sync again.
@@ -79,7 +84,7 @@ extension Node {
                     at: now.milliseconds, kind: kind, node: nodeName(home.node), vhost: queue.virtualHost.name,
                     queue: queue.name, term: Int(clamping: new.epoch)))
         }
-        // A mirror that a policy removes is still up.
+        // Record a removed mirror as lost only if its node is down. Otherwise a policy may simply have removed it.
         for home in old.inSync where !new.isMirror(home.node) && !cluster.isUp(home.node) { note(.mirrorLost, home) }
         for home in new.inSync where !old.isInSync(home.node) { note(.caughtUp, home) }
     }

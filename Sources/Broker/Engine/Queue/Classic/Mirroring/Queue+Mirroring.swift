@@ -30,6 +30,7 @@ extension Queue {
         guard old != new else { return }
         mirroring = new
         defer { mirrorsOfNode?.scheduleReview() }
+        // Until the queues are restored from the journal, only note the leader. `beginMirroring` does the rest later.
         guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return switchLeader(to: new.leader.node) }
         // `classic` is set if this node has led the queue until now.
         let isLeaderNow = new.leader.node == node.number
@@ -37,14 +38,17 @@ extension Queue {
         case (let classic?, false): standDown(classic, for: new.leader.node, in: mirrors)
         case (nil, true): becomeLeader(from: old)
         case (let classic?, true) where old?.epoch != new.epoch:
+            // This node leads again in a new epoch. Another node may have led the queue in between and delivered
+            // messages, so mark all as redelivered.
             classic.endLeading(isDone: false)
-            // Another node may have led the queue in between and delivered messages, so mark all as redelivered.
             classic.markAllRedelivered()
             beginMirroring()
         case (let classic?, true):
+            // This node is still the leader, and only the mirrors have changed.
             if let old { node.recordMirrors(of: self, old, new) }
             lead(classic, in: mirrors)
         case (nil, false):
+            // Another node leads, as before. Consumers must move even if the same node leads with a new incarnation.
             if old?.leader.node != new.leader.node { switchLeader(to: new.leader.node) }
             follow(in: mirrors)
             if old?.leader != new.leader { reattachConsumers() }
@@ -60,7 +64,8 @@ extension Queue {
         lead(classic, in: mirrors)
     }
 
-    /// Creates, updates or ends this node's `MirrorLeader`, depending on whether the queue has mirrors.
+    /// Creates, updates or ends this node's `MirrorLeader`, depending on whether the queue has mirrors. Creating or
+    /// ending it invalidates the cached routes, because they record whether confirms must wait for mirrors.
     private func lead(_ classic: ClassicQueue, in mirrors: Mirrors) {
         guard let mirroring else { return }
         if let leader = classic.mirrorLeader {
@@ -86,7 +91,9 @@ extension Queue {
         }
     }
 
-    /// This node no longer leads the queue. It discards its messages, because the new leader's copy is authoritative.
+    /// Hands the queue over to the node `leader`. This node fails the waiting confirms and discards its messages,
+    /// because the new leader's copy is authoritative. It then becomes a mirror if the metadata says so, and the
+    /// consumers move to the new leader.
     private func standDown(_ classic: ClassicQueue, for leader: UInt32, in mirrors: Mirrors) {
         classic.endLeading(isDone: false)
         markDeliveriesStale(in: mirrors)
@@ -111,29 +118,35 @@ extension Queue {
     /// the queue; see `isStale`.
     private func markDeliveriesStale(in mirrors: Mirrors) {
         if unackedCount > 0 { mirrors.disownDeliveries() }
+        // `relayedUnacked` also counts stale deliveries.
         relayedUnacked += unackedCount
         unackedCount = 0
         unackedBytes = 0
         unackedPersistentBytes = 0
+        // Flip the term's parity, so that the flag in the existing deliveries no longer matches.
         termFlag ^= QueueEntry.oddTerm
     }
 
-    /// This mirror is promoted to leader. It delivers from its copy, including the messages that clients of the old
-    /// leader held.
+    /// Promotes this node from mirror to leader. It delivers from its copy, including the messages that clients of the
+    /// old leader held. `old` is the mirroring before the promotion.
     private func becomeLeader(from old: QueueMirroring?) {
         guard let copy = storedOrNew() else { return }
         copy.mirror.take()?.end()
         switchLeader(to: node.number)
+        // The old leader may have delivered any of the messages without telling this mirror.
         copy.markAllRedelivered()
         let requeued = copy.readyCount(through: copy.deliveredUpTo)
+        // A mirror neither tracks expiry nor reads ahead, so start both afresh.
         copy.hasExpiring = copy.readyCount > 0
         copy.reading.checkedUpTo = 0
         node.recordPromotion(of: self, wasInSync: old?.isInSync(node.number) ?? false, requeued: requeued)
         beginMirroring()
+        // This node's consumers were attached to the old leader. From now on they are served locally.
         for consumer in subscribed {
             consumer.channel.detach(consumer, exceptFrom: nil)
             resume(consumer)
         }
+        // Enforcing the length limit and expiry was the old leader's job until now.
         copy.noteLength()
         if copy.hasExpiring { copy.expiryTimerFired() }
         // Only the old leader knew when the queue was last used, so restart the queue's `x-expires` timer.
@@ -155,21 +168,24 @@ extension Queue {
     @inline(__always)
     func isStale(_ entry: QueueEntry) -> Bool {
         guard mirroring != nil, !isDeleted else { return false }
-        return !isLocal || entry.flags & QueueEntry.oddTerm != termFlag
+        let deliveryTermFlag = entry.flags & QueueEntry.oddTerm
+        return !isLocal || deliveryTermFlag != termFlag
     }
 
     // MARK: Consumers
 
-    /// Whether a consumer moves to the next leader when the queue's leader fails.
+    /// Whether a consumer survives the failure of the queue's leader by moving to the next leader. Otherwise it is
+    /// cancelled.
     func keeps(_ consumer: Consumer) -> Bool {
         guard !isDeleted, let mirroring, mirroring.isMirrored else { return false }
-        // RabbitMQ, "Classic Queue Mirroring": cancellation of consumers.
+        // A consumer can ask to be cancelled instead (RabbitMQ, "Classic Queue Mirroring": consumer cancellation).
         if case .boolean(true)? = consumer.arguments[ConsumerArguments.cancelOnFailover] { return false }
         return true
     }
 
-    /// Called when a leader has accepted a consumer. If the leader has changed meanwhile, moves the consumer to the
-    /// current leader. A consumer that came over a relay is skipped, because its client's node moves it.
+    /// Called when a leader has accepted a consumer. Makes sure that the consumer is attached to the current leader and
+    /// no other, because the leader may have changed meanwhile. A consumer that came over a relay is skipped, because
+    /// its client's node moves it.
     func accepted(_ consumer: Consumer) {
         guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
             return
@@ -178,8 +194,8 @@ extension Queue {
         relayed.attach(consumer)
     }
 
-    /// Moves the consumers of this node's clients to the current leader, and retries the requests that were waiting for
-    /// it.
+    /// Moves the consumers of this node's clients to the current leader on another node, or cancels those that do not
+    /// survive a failover. Then retries the requests that were waiting for a leader.
     func reattachConsumers() {
         guard let relayed else { return }
         for consumer in subscribed where !consumer.channel.connection.isRelay {
@@ -205,7 +221,8 @@ extension ClassicQueue {
 }
 
 extension Channel {
-    /// Cancels a consumer on all nodes but the queue's current home.
+    /// Cancels a consumer on every other node that it is attached to, except for `home`. The consumer stays in that
+    /// relay channel's `leaving` table, because deliveries may arrive until the node confirms the cancellation.
     func detach(_ consumer: Consumer, exceptFrom home: UInt32?) {
         for relay in connection.sortedRelays where relay.home != home {
             guard let relayChannel = relay.existingChannel(for: reference),

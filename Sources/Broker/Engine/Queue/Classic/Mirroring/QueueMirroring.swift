@@ -40,8 +40,8 @@ struct QueueMirroring: Hashable, Sendable {
     func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
     func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
 
-    /// All arrival numbers assigned in this epoch are higher than this value. An arrival number has room for only
-    /// 16,383 epochs, so later leaders continue from the last arrival number that they know.
+    /// The number above which this epoch's arrival numbers start: the epoch, shifted into the high bits. These bits
+    /// hold at most 16,383, so leaders of later epochs simply continue from the last arrival number that they know.
     var arrivalFloor: UInt64 {
         let highestEpoch = QueueEntry.arrival(of: .max) >> Self.epochShift
         return min(epoch, highestEpoch) << Self.epochShift
@@ -49,15 +49,16 @@ struct QueueMirroring: Hashable, Sendable {
 
     // MARK: Changes
 
-    /// Applies a requested change if it is still possible; returns whether it was.
+    /// Applies a requested change if it is still possible, and returns whether it was applied. `index` is the change's
+    /// metadata index. `mayLoseMessages` says whether the policy allows promoting a mirror that is not in sync.
     mutating func apply(_ change: MirrorChange.Kind, at index: UInt64, mayLoseMessages: Bool) -> Bool {
         switch change {
         case .added(let home):
             guard home.node != leader.node, !isMirror(home.node) else { return false }
             unsynchronised.append(JoiningMirror(home: home, index: index))
         case .synchronised(let mirror):
-            guard let place = unsynchronised.firstIndex(of: mirror) else { return false }
-            inSync.append(unsynchronised.remove(at: place).home)
+            guard let position = unsynchronised.firstIndex(of: mirror) else { return false }
+            inSync.append(unsynchronised.remove(at: position).home)
         case .lost(let node):
             guard isMirror(node) else { return false }
             removeMirror(on: node)
@@ -72,11 +73,13 @@ struct QueueMirroring: Hashable, Sendable {
         return true
     }
 
-    /// Returns the leader and mirrors after a node has restarted and may have lost messages; nil if no node has the
-    /// queue any more. If the restarted node was the leader, the oldest in-sync mirror that was up takes over, because
-    /// that mirror also has the transient messages. The restarted node then becomes an empty mirror (RabbitMQ, "Classic
-    /// Queue Mirroring": the leader's process has died). Without such a mirror, the restarted node leads again with the
-    /// messages on its disk, unless it has lost data and another mirror is in sync.
+    /// Returns the leader and mirrors after a node has restarted; nil if no node has the queue any more.
+    ///
+    /// The node stops being a mirror, unless it was in sync and still has the messages on its disk. If it was the
+    /// leader, a new epoch begins under the leader that `leaderAfterRestart` chooses. If that is another node, the
+    /// restarted one joins as an empty mirror (RabbitMQ, "Classic Queue Mirroring": the leader's process has died).
+    ///
+    /// - Parameter up: The other nodes that were up at the time of the restart.
     func afterStart(
         of restartedNode: QueueHome, isDurable: Bool, hasLostData: Bool, up: [QueueHome], at index: UInt64
     ) -> QueueMirroring? {
@@ -104,6 +107,7 @@ struct QueueMirroring: Hashable, Sendable {
     private func leaderAfterRestart(
         of restartedNode: QueueHome, isDurable: Bool, hasLostMessages: Bool, up: [QueueHome]
     ) -> QueueHome? {
+        // Prefer a mirror that has kept running, because it also has the transient messages.
         if let runningMirror = inSync.first(where: up.contains) { return runningMirror }
         if hasLostMessages, let oldestMirror = inSync.first {
             // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
@@ -111,10 +115,12 @@ struct QueueMirroring: Hashable, Sendable {
             let currentIncarnation = isDurable ? up.first { $0.node == oldestMirror.node } : nil
             return currentIncarnation ?? oldestMirror
         }
+        // The restarted node leads again with whatever is on its disk. A transient queue has nothing there.
         return isDurable ? restartedNode : nil
     }
 
-    /// The leader is gone permanently: the oldest mirror in sync becomes the leader. Nil if there is none.
+    /// Returns the mirroring with the oldest mirror in sync as the new leader, for when the leader is gone permanently.
+    /// Nil if no mirror is in sync.
     func promotingOldestMirror(at index: UInt64) -> QueueMirroring? {
         guard let newLeader = inSync.first else { return nil }
         var result = self
@@ -181,10 +187,10 @@ extension QueueHome {
         for home in homes { home.encode(into: &writer) }
     }
 
+    /// Reads a list that `encode(_:into:)` has written. Throws if it is truncated or names a node twice.
     static func list(from reader: inout WireReader) throws(WireError) -> [QueueHome] {
         var homes: [QueueHome] = []
         for _ in 0..<(try reader.readUInt8()) { homes.append(try QueueHome(from: &reader)) }
-        // A node must not be listed twice.
         guard Set(homes.map(\.node)).count == homes.count else { throw .malformed }
         return homes
     }
@@ -229,6 +235,7 @@ extension MirrorChange {
     func encode(into writer: inout WireWriter) {
         writer.write(queue)
         writer.write(epoch)
+        // Every kind has the same fields, and fills those that it does not use with 0.
         let (code, home, index): (UInt8, QueueHome, UInt64) =
             switch kind {
             case .added(let home): (1, home, 0)

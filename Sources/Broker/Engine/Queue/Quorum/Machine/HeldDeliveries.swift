@@ -9,9 +9,11 @@ struct HeldDeliveries: ~Copyable {
         let number: UInt64
         /// The storage for the block's deliveries; nil once all of them have been removed.
         var entries: UnsafeMutablePointer<QuorumEntry>?
+        /// Bit `i` is set while the delivery in slot `i` is held.
         var bits: UInt32 = 0
     }
 
+    /// A sequence shifted right by this many bits is its block's number. The bits shifted out are its slot.
     private static var shift: UInt64 { 5 }
     private static var slotCount: Int { 32 }
     /// The number of empty blocks that may accumulate before they are removed.
@@ -52,60 +54,65 @@ struct HeldDeliveries: ~Copyable {
         count &+= 1
     }
 
-    /// Removes the delivery with the lowest sequence in a range, and advances `sequence` past it. Returns nil if there
-    /// is none.
+    /// Removes and returns the first delivery in `sequence...last`, and sets `sequence` to the one after that delivery,
+    /// so that repeated calls empty the range. Returns nil if the range holds no delivery.
     @inline(__always)
     mutating func popFirst(from sequence: inout UInt64, through last: UInt64) -> QuorumEntry? {
-        guard let (place, slot) = find(from: sequence, through: last), let entry = blocks[place].entries?[slot] else {
+        guard let (blockIndex, slot) = find(from: sequence, through: last),
+            let entry = blocks[blockIndex].entries?[slot]
+        else {
             return nil
         }
-        sequence = self.sequence(inBlockAt: place, slot: slot) + 1
-        blocks[place].bits &= ~(1 << UInt32(slot))
+        sequence = self.sequence(inBlockAt: blockIndex, slot: slot) + 1
+        blocks[blockIndex].bits &= ~(1 << UInt32(slot))
         count &-= 1
-        if blocks[place].bits == 0 { freeBlock(at: place) }
+        if blocks[blockIndex].bits == 0 { freeBlock(at: blockIndex) }
         return entry
     }
 
     /// The delivery with the lowest sequence that is not below the given one.
     func first(from sequence: UInt64) -> (sequence: UInt64, entry: QuorumEntry)? {
-        guard let (place, slot) = find(from: sequence, through: .max), let entry = blocks[place].entries?[slot] else {
+        guard let (blockIndex, slot) = find(from: sequence, through: .max),
+            let entry = blocks[blockIndex].entries?[slot]
+        else {
             return nil
         }
-        return (self.sequence(inBlockAt: place, slot: slot), entry)
+        return (self.sequence(inBlockAt: blockIndex, slot: slot), entry)
     }
 
     @inline(__always)
-    private func sequence(inBlockAt place: Int, slot: Int) -> UInt64 {
-        (blocks[place].number << Self.shift) + UInt64(slot)
+    private func sequence(inBlockAt blockIndex: Int, slot: Int) -> UInt64 {
+        (blocks[blockIndex].number << Self.shift) + UInt64(slot)
     }
 
     /// The block index and slot of the first delivery in a range of sequences; nil if there is none.
     @inline(__always)
-    private func find(from sequence: UInt64, through lastSequence: UInt64) -> (place: Int, slot: Int)? {
+    private func find(from sequence: UInt64, through lastSequence: UInt64) -> (blockIndex: Int, slot: Int)? {
         guard count > 0, sequence <= lastSequence else { return nil }
         let blockNumber = sequence >> Self.shift
-        var place = first
-        if blocks[place].number < blockNumber {
-            place = firstBlockIndex(from: blockNumber)
-            guard place < blocks.count else { return nil }
+        var blockIndex = first
+        if blocks[blockIndex].number < blockNumber {
+            blockIndex = firstBlockIndex(from: blockNumber)
+            guard blockIndex < blocks.count else { return nil }
         }
-        var bits = blocks[place].bits
-        if blocks[place].number == blockNumber {
+        var bits = blocks[blockIndex].bits
+        if blocks[blockIndex].number == blockNumber {
             // Ignore the deliveries in this block that come before `sequence`.
             let firstSlot = UInt32(sequence & UInt64(Self.slotCount - 1))
             bits &= .max << firstSlot
         }
+        // Skip the blocks that hold nothing. The lowest set bit is then the first delivery.
         while bits == 0 {
-            place += 1
-            guard place < blocks.count else { return nil }
-            bits = blocks[place].bits
+            blockIndex += 1
+            guard blockIndex < blocks.count else { return nil }
+            bits = blocks[blockIndex].bits
         }
         let slot = bits.trailingZeroBitCount
-        guard self.sequence(inBlockAt: place, slot: slot) <= lastSequence else { return nil }
-        return (place, slot)
+        guard self.sequence(inBlockAt: blockIndex, slot: slot) <= lastSequence else { return nil }
+        return (blockIndex, slot)
     }
 
-    /// The index of the first block whose number is at least `number`.
+    /// The index of the first block whose number is at least `number`; `blocks.count` if there is none.
     private func firstBlockIndex(from number: UInt64) -> Int {
         // Usually no block in between has been removed, so the index follows from the block's number.
         let guess = number - blocks[first].number
@@ -121,6 +128,7 @@ struct HeldDeliveries: ~Copyable {
         return low
     }
 
+    /// Provides storage for a block at the end of `blocks`, and uses the spare storage if there is any.
     @inline(never)
     private mutating func addBlock(_ number: UInt64) {
         let entries = spare ?? .allocate(capacity: Self.slotCount)
@@ -134,10 +142,12 @@ struct HeldDeliveries: ~Copyable {
         }
     }
 
+    /// Frees the storage of a block whose last delivery has been removed, or keeps it as the spare. Empty blocks stay
+    /// in `blocks` until all are empty, or until there are many and they form the majority.
     @inline(never)
-    private mutating func freeBlock(at place: Int) {
-        if spare == nil { spare = blocks[place].entries } else { blocks[place].entries?.deallocate() }
-        blocks[place].entries = nil
+    private mutating func freeBlock(at blockIndex: Int) {
+        if spare == nil { spare = blocks[blockIndex].entries } else { blocks[blockIndex].entries?.deallocate() }
+        blocks[blockIndex].entries = nil
         emptyBlockCount += 1
         while first < blocks.count, blocks[first].entries == nil { first += 1 }
         if first == blocks.count {

@@ -3,30 +3,34 @@ internal import WarrenBasics
 /// A batch of commands for a quorum queue: the payload of one entry in the queue's log. The node that sends the
 /// commands writes it.
 ///
-///     0   node             4 bytes    where it comes from, 0 for the leader itself
+///     0   node             4 bytes    the sender, or 0 for the leader itself
 ///     4   count            4 bytes    of commands
-///     8   incarnation      8 bytes    of that node
-///     16  first number     8 bytes    of the first command; each has the next number, from 1 in every incarnation
-///     24  floor            8 bytes    the node has the answers of all commands below
+///     8   incarnation      8 bytes    of that node: a number that rises each time the node starts
+///     16  first number     8 bytes    of the first command; commands are numbered from 1 in every incarnation
+///     24  floor            8 bytes    the node has received the answers to all commands below this number
 ///     32  time             8 bytes    milliseconds, written by the leader before it proposes
 ///     40  commands
 ///
-/// The commands, with sizes in bytes:
+/// Every command begins with four fields: kind (1 byte), flags (1), `small` (2) and `size` (4). Its data follows. The
+/// numbers in parentheses are sizes in bytes.
 ///
-///     every command  kind 1 | flags 1 | small 2 | size 4
-///     enqueue        size of the message; with the flag `expires` the milliseconds that it lives 8; then the message
-///     attach         small: size of the tag; size: prefetch; then consumer 8, priority 4, tag
-///     detach, end    consumer 8; with the flag `delivered` the last sequence that has reached its client 8
-///     settle         flags: how; size: number of ranges; consumer 8, then of each range the first sequence 8, count 4
-///     get            consumer 8
-///     purge, tick    nothing
-///     nodeDown       size: node; then incarnation 8
-///     deleteIf       nothing
-///     deadLettersTaken   number of the last one 8
-///     transactions   size: of the rest; then a `QuorumOutboxItem` for each message or settlement
-///     limit          `QuorumLimits` 40
-///     prepare        size: number of ranges; consumer 8, ranges as for settle, ascending, then the transaction 8
-///     abort          `PreparedName` 16
+///     command            `size` holds       data
+///     enqueue            message size       lifetime in milliseconds (8, only with the flag `expires`), message
+///     attach             prefetch           consumer (8), priority (4), tag (`small` bytes)
+///     detach, end                           consumer (8), last sequence that reached the client (8, only with the
+///                                           flag `delivered`)
+///     settle             number of ranges   consumer (8), then for each range its first sequence (8) and count (4)
+///     get                                   consumer (8)
+///     purge, tick                           none
+///     nodeDown           node               incarnation (8)
+///     deleteIf                              none
+///     deadLettersTaken                      number of the last dead letter (8)
+///     transactions       size of the data   a `QuorumOutboxItem` for each message or settlement
+///     limit                                 `QuorumLimits` (40)
+///     prepare            number of ranges   as for settle, with the ranges ascending, then the transaction (8)
+///     abort                                 `PreparedName` (16)
+///
+/// The flags of `settle` hold a `QuorumSettlement`. For the flags of the other commands, see `Flags`.
 ///
 /// Numbers are little-endian. A message is stored in the journal's format (`MessageRecord`).
 struct QuorumBatch {
@@ -58,12 +62,14 @@ struct QuorumBatch {
 
     /// The flags of a command, in its second byte. Their meaning depends on the kind.
     enum Flags {
+        /// For `enqueue`, like the next two flags.
         static let persistent: UInt8 = 1
         static let expires: UInt8 = 2
         static let needsRoom: UInt8 = 4
         /// For `transactions`: a queue that refuses publishes must not drop its oldest messages to make room. Logs
         /// written by earlier versions lack this flag.
         static let keepsOldest: UInt8 = 1
+        /// `exclusive` is for `attach`, `known` is for `get`, and `automaticAck` is for both.
         static let exclusive: UInt8 = 1
         static let automaticAck: UInt8 = 2
         static let known: UInt8 = 4
@@ -78,16 +84,21 @@ struct QuorumBatch {
     private(set) var bytes: [UInt8]
     private(set) var count: UInt32 = 0
 
-    /// Begins a batch of a node's commands.
+    /// Begins a batch of a node's commands by writing its header.
+    ///
+    /// - Parameters:
+    ///   - first: The number of the batch's first command.
+    ///   - floor: The node has received the answers to all commands below this number.
+    ///   - capacity: How many bytes to reserve for the commands.
     init(node: UInt32, incarnation: UInt64, first: UInt64, floor: UInt64, capacity: Int = 0) {
         bytes = []
         bytes.reserveCapacity(Self.headerBytes + capacity)
         bytes.appendNumber(node)
-        bytes.appendNumber(UInt32(0))
+        bytes.appendNumber(UInt32(0))  // The count, which `finish` fills in.
         bytes.appendNumber(incarnation)
         bytes.appendNumber(first)
         bytes.appendNumber(floor)
-        bytes.appendNumber(UInt64(0))
+        bytes.appendNumber(UInt64(0))  // The time, which `stampTime` fills in.
     }
 
     /// Begins a batch of the leader's own commands, which have no numbers.
@@ -97,9 +108,10 @@ struct QuorumBatch {
     /// The current size of the batch, in bytes.
     var byteCount: Int { bytes.count }
 
-    /// The complete batch. The leader writes the time later.
+    /// Writes the number of commands into the header, and returns the complete batch. The leader writes the time later.
     consuming func finish() -> [UInt8] {
         var batchBytes = bytes
+        // Give up the second reference to the storage, so that writing the count does not copy the batch.
         bytes = []
         batchBytes.overwrite(count, at: Self.countOffset)
         return batchBytes
@@ -149,14 +161,17 @@ struct QuorumBatch {
     /// Stops deliveries to a consumer. It keeps its unacknowledged deliveries up to sequence `lastDelivered`, the last
     /// one that reached its client. Later ones are requeued.
     mutating func detach(_ consumer: UInt64, delivered lastDelivered: UInt64? = nil) {
-        end(.detach, consumer, lastDelivered)
+        writeEnding(.detach, consumer, lastDelivered)
     }
 
     /// Removes a consumer and requeues its deliveries. Those after sequence `lastDelivered` never reached the client,
     /// so they do not count towards the delivery limit.
-    mutating func end(_ consumer: UInt64, delivered lastDelivered: UInt64? = nil) { end(.end, consumer, lastDelivered) }
+    mutating func end(_ consumer: UInt64, delivered lastDelivered: UInt64? = nil) {
+        writeEnding(.end, consumer, lastDelivered)
+    }
 
-    private mutating func end(_ kind: Kind, _ consumer: UInt64, _ lastDelivered: UInt64?) {
+    /// Writes a `detach` or an `end` command, which have the same layout.
+    private mutating func writeEnding(_ kind: Kind, _ consumer: UInt64, _ lastDelivered: UInt64?) {
         begin(kind, flags: lastDelivered == nil ? 0 : Flags.delivered)
         bytes.appendNumber(consumer)
         if let lastDelivered { bytes.appendNumber(lastDelivered) }
@@ -206,7 +221,8 @@ struct QuorumBatch {
     /// Drops every message that no consumer holds.
     mutating func purge() { begin(.purge) }
 
-    /// Asks whether the queue may be deleted.
+    /// Asks whether the queue may be deleted under the conditions `if-unused` and `if-empty`. The command itself
+    /// deletes nothing.
     mutating func deleteIf(unused: Bool, empty: Bool) {
         begin(.deleteIf, flags: (unused ? Flags.ifUnused : 0) | (empty ? Flags.ifEmpty : 0))
     }
@@ -237,15 +253,16 @@ struct QuorumBatch {
     mutating func append(_ more: UnsafeRawBufferPointer) { bytes.append(contentsOf: more) }
 
     /// Fills in a number that was not known when its field was written.
-    mutating func patch(_ number: UInt32, at place: Int) {
-        bytes.overwrite(number, at: place)
+    mutating func patch(_ number: UInt32, at offset: Int) {
+        bytes.overwrite(number, at: offset)
     }
 
     /// Starts a command by writing its 8-byte header. The meaning of `small` and `size` depends on the kind.
     mutating func begin(_ kind: Kind, flags: UInt8 = 0, small: UInt16 = 0, size: UInt32 = 0) {
         count += 1
-        let word = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(small) << 16 | UInt64(size) << 32
-        bytes.appendNumber(word)
+        // One little-endian number holds the four fields, which have 1, 1, 2 and 4 bytes.
+        let header = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(small) << 16 | UInt64(size) << 32
+        bytes.appendNumber(header)
     }
 }
 

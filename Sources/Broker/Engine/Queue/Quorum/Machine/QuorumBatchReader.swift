@@ -1,5 +1,6 @@
 internal import WarrenBasics
 
+/// The fields at the start of a batch. The documentation of `QuorumBatch` describes them.
 struct QuorumBatchHeader {
     let node: UInt32
     let count: UInt32
@@ -36,19 +37,20 @@ struct QuorumCommand {
 
     let kind: QuorumBatch.Kind
     let flags: UInt8
+    /// The meaning of `small` and `size` depends on the kind; see the table of commands in `QuorumBatch`.
     let small: UInt16
     let size: UInt32
     /// The offset in the batch and the size of the command's data, which follows its 8-byte header.
     let offset: Int
     let byteCount: Int
 
-    /// The offset after its last byte.
+    /// The offset in the batch at which the next command begins.
     var end: Int { offset + byteCount }
 
     /// Reads the command at an offset; nil if it is malformed or incomplete.
     @inline(__always)
-    init?(_ batch: UnsafeRawBufferPointer, at place: Int) {
-        var reader = ByteReader(batch, at: place)
+    init?(_ batch: UnsafeRawBufferPointer, at commandOffset: Int) {
+        var reader = ByteReader(batch, at: commandOffset)
         guard let rawKind = reader.uint8(), let kind = QuorumBatch.Kind(rawValue: rawKind), let flags = reader.uint8(),
             let small = reader.uint16(), let size = reader.uint32()
         else { return nil }
@@ -56,7 +58,7 @@ struct QuorumCommand {
         self.flags = flags
         self.small = small
         self.size = size
-        offset = place + QuorumBatch.commandBytes
+        offset = commandOffset + QuorumBatch.commandBytes
         byteCount = Self.dataBytes(of: kind, flags: flags, small: small, size: size)
         guard batch.count - offset >= byteCount else { return nil }
     }
@@ -82,7 +84,8 @@ struct QuorumCommand {
     @inline(__always)
     func number(_ batch: UnsafeRawBufferPointer) -> UInt64 { batch.dropFirst(offset).firstNumber ?? 0 }
 
-    /// Reads the fields after the first one. `init` has checked that they are there.
+    /// A reader for the command's data after its first field and `bytes` further bytes. `init` has checked that the
+    /// data is complete.
     @inline(__always)
     private func laterFields(_ batch: UnsafeRawBufferPointer, skipping bytes: Int = 0) -> ByteReader {
         ByteReader(batch, at: offset + Self.numberBytes + bytes)
@@ -91,10 +94,12 @@ struct QuorumCommand {
     /// The fields of an `attach` that follow its consumer.
     func priorityAndTag(_ batch: UnsafeRawBufferPointer) -> (priority: Int32, tag: [UInt8]) {
         var reader = laterFields(batch)
-        return (Int32(bitPattern: reader.uint32() ?? 0), Array(reader.rest.prefix(Int(small))))
+        let priority = Int32(bitPattern: reader.uint32() ?? 0)
+        let tagBytes = Int(small)
+        return (priority, Array(reader.rest.prefix(tagBytes)))
     }
 
-    /// The transaction of a `prepare`.
+    /// The transaction number of a `prepare`, which follows its `size` ranges.
     func transaction(_ batch: UnsafeRawBufferPointer) -> UInt64 {
         laterFields(batch, skipping: Int(size) * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
     }
@@ -113,13 +118,14 @@ struct QuorumCommand {
 
     // MARK: Enqueue
 
+    /// The offset of the message in the batch. If the message expires, its lifetime comes before it.
     var messageOffset: Int { flags & QuorumBatch.Flags.expires != 0 ? offset + Self.numberBytes : offset }
 
     func message(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: batch[messageOffset..<messageOffset + Int(size)])
     }
 
-    /// The size of the message's body. The message must have been checked.
+    /// The size of the message's body. The command must have passed `isPlausible`.
     @inline(__always)
     func bodyBytes(_ batch: UnsafeRawBufferPointer) -> UInt32 {
         MessageRecord.bodyBytes(journaled: batch.dropFirst(messageOffset))
@@ -127,7 +133,7 @@ struct QuorumCommand {
 
     // MARK: Settlements
 
-    /// One range of sequences; nil if it is invalid.
+    /// The range of sequences at `index` in a `settle` or `prepare`; nil if it is empty or out of bounds.
     @inline(__always)
     func range(_ batch: UnsafeRawBufferPointer, _ index: Int) -> ClosedRange<UInt64>? {
         var reader = laterFields(batch, skipping: index * QuorumBatch.rangeBytes)
@@ -137,14 +143,17 @@ struct QuorumCommand {
         return first...first + UInt64(count) - 1
     }
 
-    /// Whether the command is valid and may come from this sender.
+    /// Whether the command's data is valid and its sender may send this kind of command. `ofLeader` is true for a batch
+    /// of the leader's own commands, and false for a batch that a node sends for its clients.
     @inline(__always)
     func isPlausible(_ batch: UnsafeRawBufferPointer, ofLeader: Bool) -> Bool {
         switch kind {
         case .enqueue:
             guard !ofLeader, let shape = MessageRecord.shape(journaled: message(batch)) else { return false }
             return !shape.isChunked
-        case .attach: return !ofLeader && small <= 255
+        case .attach:
+            let isTagShortString = small <= 255
+            return !ofLeader && isTagShortString
         case .settle:
             guard !ofLeader, QuorumSettlement(rawValue: flags) != nil else { return false }
             for index in 0..<Int(size) where range(batch, index) == nil { return false }
@@ -159,15 +168,18 @@ struct QuorumCommand {
 }
 
 extension QuorumBatchHeader {
-    /// Whether the batch contains exactly its commands, all of them valid.
+    /// Whether this header is followed by exactly `count` valid commands and nothing else.
     func isFollowedByCommands(_ batch: UnsafeRawBufferPointer) -> Bool {
-        var place = QuorumBatch.headerBytes
+        var commandOffset = QuorumBatch.headerBytes
+        let isFromLeader = node == 0
         for _ in 0..<count {
-            guard let command = QuorumCommand(batch, at: place), command.isPlausible(batch, ofLeader: node == 0) else {
+            guard let command = QuorumCommand(batch, at: commandOffset),
+                command.isPlausible(batch, ofLeader: isFromLeader)
+            else {
                 return false
             }
-            place = command.end
+            commandOffset = command.end
         }
-        return place == batch.count
+        return commandOffset == batch.count
     }
 }

@@ -1,6 +1,6 @@
 /// A consumer of a quorum queue: a channel on some node that gets deliveries.
 final class QuorumConsumer: Ranked {
-    /// The node where its channel is, and that node's incarnation.
+    /// The node where the consumer's channel is, and that node's incarnation (a number that rises with each start).
     let node: UInt32
     let incarnation: UInt64
     /// The consumer's id, which its node has chosen.
@@ -37,7 +37,8 @@ final class QuorumConsumer: Ranked {
         self.isForGets = isForGets
     }
 
-    /// Whether it counts as one of the queue's consumers.
+    /// Whether this counts as one of the queue's consumers. Cancelled consumers and pseudo-consumers only hold
+    /// deliveries.
     var isListed: Bool { !isCancelled && !isForGets }
     @inline(__always)
     var hasCredit: Bool { prefetch == 0 || held.count < Int(prefetch) }

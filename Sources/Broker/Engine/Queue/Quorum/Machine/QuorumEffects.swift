@@ -87,6 +87,7 @@ struct QuorumEffects {
         }
     }
 
+    /// Records that a batch was skipped. `place` is the first missing command, from which its node must resend.
     mutating func gap(_ place: Place) { gaps.append(place) }
     mutating func answer(_ answer: Answer) { answers.append(answer) }
 
@@ -98,19 +99,23 @@ struct QuorumEffects {
         }
     }
 
+    /// Records the delivery of a message to a consumer. `table` holds the message's bytes, and `sequence` numbers the
+    /// delivery.
     @inline(__always)
     mutating func deliver(
         _ entry: QuorumEntry, in table: borrowing QuorumBatchTable, to consumer: QuorumConsumer, _ sequence: UInt64
     ) {
-        let message = message(entry, table)
+        let message = retainMessage(of: entry, in: table)
         deliveries.append(
             Delivery(
                 node: consumer.node, deliveryCount: entry.deliveryCount, incarnation: consumer.incarnation,
                 consumer: consumer.id, sequence: sequence, message: message))
     }
 
+    /// Keeps the batch that contains a message in `batches`, so that the message can be sent even if the machine
+    /// releases it first. Returns the message's location there.
     @inline(__always)
-    private mutating func message(_ entry: QuorumEntry, _ table: borrowing QuorumBatchTable) -> Message {
+    private mutating func retainMessage(of entry: QuorumEntry, in table: borrowing QuorumBatchTable) -> Message {
         if lastSlot != entry.batch {
             lastSlot = entry.batch
             batches.append(table.bytes(entry.batch))

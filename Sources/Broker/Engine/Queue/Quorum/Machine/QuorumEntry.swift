@@ -14,6 +14,7 @@ struct QuorumEntry: BitwiseCopyable {
 
     static let never = UInt64.max
     static let persistent: UInt32 = 1
+    /// The eight bits of `flags` from this position upwards hold a dead letter's `QuorumDropReason`.
     private static let reasonShift: UInt32 = 8
 
     /// The same message as a dead letter: it says why it was dropped and does not expire again.
@@ -27,11 +28,12 @@ struct QuorumEntry: BitwiseCopyable {
     var dropReason: QuorumDropReason? {
         QuorumDropReason(rawValue: UInt8(truncatingIfNeeded: flags >> Self.reasonShift))
     }
-    /// Whether the flags are valid.
+    /// Whether the flags are valid, for an ordinary message or for a dead letter.
     var isPlausible: Bool {
-        if flags & ~Self.persistent == 0 { return true }
-        // Otherwise it must be a dead letter, with no bits set above its reason.
-        return dropReason != nil && flags >> 16 == 0
+        let isOrdinaryMessage = flags & ~Self.persistent == 0
+        if isOrdinaryMessage { return true }
+        let hasBitsAboveReason = flags >> (Self.reasonShift + 8) != 0
+        return dropReason != nil && !hasBitsAboveReason
     }
 }
 
@@ -40,26 +42,26 @@ struct QuorumEntry: BitwiseCopyable {
 struct QuorumBatchTable: ~Copyable {
     private struct Slot {
         var bytes: [UInt8]
-        var live: Int
+        var references: Int
     }
 
     private var slots: ContiguousArray<Slot> = []
-    private var free: ContiguousArray<UInt32> = []
-    /// Bytes of all batches in it.
+    private var freeSlots: ContiguousArray<UInt32> = []
+    /// The total size of the batches in the table, in bytes.
     private(set) var heldBytes = 0
 
-    /// Adds a batch with one reference.
+    /// Adds a batch with one reference, and returns its slot.
     mutating func add(_ bytes: [UInt8]) -> UInt32 {
         heldBytes += bytes.count
-        if let slot = free.popLast() {
-            slots[Int(slot)] = Slot(bytes: bytes, live: 1)
+        if let slot = freeSlots.popLast() {
+            slots[Int(slot)] = Slot(bytes: bytes, references: 1)
             return slot
         }
-        slots.append(Slot(bytes: bytes, live: 1))
+        slots.append(Slot(bytes: bytes, references: 1))
         return UInt32(slots.count - 1)
     }
 
-    /// Adds a batch whose bytes are not there yet, with one reference.
+    /// Reserves a slot, with one reference, for a batch whose bytes `fill` provides later.
     mutating func addEmpty() -> UInt32 { add([]) }
 
     /// Sets the bytes of a batch that was added without them.
@@ -69,19 +71,19 @@ struct QuorumBatchTable: ~Copyable {
     }
 
     @inline(__always)
-    mutating func retain(_ slot: UInt32) { slots[Int(slot)].live &+= 1 }
+    mutating func retain(_ slot: UInt32) { slots[Int(slot)].references &+= 1 }
 
     @inline(__always)
     mutating func release(_ slot: UInt32) {
-        slots[Int(slot)].live &-= 1
-        if slots[Int(slot)].live == 0 { drop(slot) }
+        slots[Int(slot)].references &-= 1
+        if slots[Int(slot)].references == 0 { drop(slot) }
     }
 
     @inline(never)
     private mutating func drop(_ slot: UInt32) {
         heldBytes -= slots[Int(slot)].bytes.count
         slots[Int(slot)].bytes = []
-        free.append(slot)
+        freeSlots.append(slot)
     }
 
     func bytes(_ slot: UInt32) -> [UInt8] { slots[Int(slot)].bytes }

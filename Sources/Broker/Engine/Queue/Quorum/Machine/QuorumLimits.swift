@@ -42,17 +42,20 @@ struct QuorumLimits: Hashable {
 extension QuorumLimits {
     /// The size of the encoded limits, in bytes:
     ///
-    ///     0   flags            2 bytes    which of the numbers there are, and the switches
+    ///     0   flags            2 bytes    which optional limits are set, and the Boolean settings
     ///     2   metadata index   6 bytes
-    ///     8   numbers          8 bytes each
+    ///     8   numbers          8 bytes each, in the order of `numbers`; 0 if not set
     static let byteCount = 40
     private static let flagBits: UInt64 = 16
     /// The lowest flag value that this version does not know. Encoded limits with this flag or a higher one are
     /// rejected.
     private static let firstUnknownFlag: UInt16 = 1024
+    /// The optional limits in the order of their encoding, each with the flag that says that it is set.
     private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
-        [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]
+        [(1, \.encodedMaxLength), (2, \.encodedMaxBytes), (4, \.messageTTL), (8, \.encodedDeliveryLimit)]
     }
+    /// The Boolean settings and their flags.
+    ///
     /// Until version 0.1 `deadLetters` had the flag 32. That flag must now be ignored, because messages that were
     /// dropped while it was set were dead-lettered immediately.
     private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
@@ -62,17 +65,17 @@ extension QuorumLimits {
         ]
     }
 
-    private var lengthNumber: UInt64? {
+    private var encodedMaxLength: UInt64? {
         get { maxLength.map { UInt64($0) } }
         set { maxLength = newValue.map { Int(clamping: $0) } }
     }
 
-    private var bytesNumber: UInt64? {
+    private var encodedMaxBytes: UInt64? {
         get { maxBytes.map { UInt64($0) } }
         set { maxBytes = newValue.map { Int(clamping: $0) } }
     }
 
-    private var deliveryNumber: UInt64? {
+    private var encodedDeliveryLimit: UInt64? {
         get { deliveryLimit.map { UInt64($0) } }
         set { deliveryLimit = newValue.map { UInt32(clamping: $0) } }
     }
@@ -86,18 +89,18 @@ extension QuorumLimits {
         for (_, path) in Self.numbers { bytes.appendNumber(self[keyPath: path] ?? 0) }
     }
 
-    /// Nil if the bytes are malformed.
+    /// Decodes what `append(to:)` wrote. Returns nil if the size is wrong or a flag is unknown.
     init?(_ bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
-        guard bytes.count == Self.byteCount, let flags = reader.uint64(),
-            UInt16(truncatingIfNeeded: flags) < Self.firstUnknownFlag
+        guard bytes.count == Self.byteCount, let flagsAndIndex = reader.uint64(),
+            UInt16(truncatingIfNeeded: flagsAndIndex) < Self.firstUnknownFlag
         else { return nil }
-        metadataIndex = flags >> Self.flagBits
+        metadataIndex = flagsAndIndex >> Self.flagBits
         for (flag, path) in Self.numbers {
             let number = reader.uint64()
-            if flags & flag != 0 { self[keyPath: path] = number }
+            if flagsAndIndex & flag != 0 { self[keyPath: path] = number }
         }
-        for (flag, path) in Self.switches { self[keyPath: path] = flags & flag != 0 }
+        for (flag, path) in Self.switches { self[keyPath: path] = flagsAndIndex & flag != 0 }
     }
 }
 

@@ -6,13 +6,14 @@ extension QuorumMachine {
             guard let header = QuorumBatchHeader(bytes), header.isFollowedByCommands(bytes) else { return false }
             effects.begin()
             if header.time > now { now = header.time }
+            // Messages are not copied out of the batch. Each one retains it, so it outlives the `release` below.
             let slot = batches.add(batch)
             if hasExpiring { dropExpired() }
             let isFromLeader = header.node == 0
             if isFromLeader {
                 applyLeaderCommands(bytes, header, effects: &effects)
             } else {
-                apply(bytes, header, slot: slot, effects: &effects)
+                applyNodeCommands(bytes, header, slot: slot, effects: &effects)
             }
             batches.release(slot)
             return true
@@ -23,10 +24,10 @@ extension QuorumMachine {
     private mutating func applyLeaderCommands(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, effects: inout QuorumEffects
     ) {
-        var place = QuorumBatch.headerBytes
+        var offset = QuorumBatch.headerBytes
         for _ in 0..<header.count {
-            guard let command = QuorumCommand(bytes, at: place) else { return }
-            place = command.end
+            guard let command = QuorumCommand(bytes, at: offset) else { return }
+            offset = command.end
             switch command.kind {
             case .limit: applyLimits(command, bytes, effects: &effects)
             case .deadLettersTaken: deadLettersTaken(upTo: command.number(bytes))
@@ -51,9 +52,12 @@ extension QuorumMachine {
     private mutating func applyNodeDown(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, effects: inout QuorumEffects
     ) {
+        let lastIncarnation = command.number(bytes)
         // In a `nodeDown` command, the size field holds the node's number.
-        guard let origin = origin(command.size), origin.incarnation <= command.number(bytes) else { return }
+        guard let origin = origin(command.size), origin.incarnation <= lastIncarnation else { return }
         effects.end(origin.consumers)
+        // Deliveries that come back because of a failure do not count towards the delivery limit. Only logs of earlier
+        // versions lack this flag.
         let isFailure = command.flags & QuorumBatch.Flags.failure != 0
         endConsumers(of: origin, isFailure ? .lost : .client)
         #if PLANTED_FAULTS
@@ -66,8 +70,8 @@ extension QuorumMachine {
     }
 
     /// Applies a node's numbered commands. A command that was applied before is not applied again, but its answer is
-    /// repeated.
-    private mutating func apply(
+    /// repeated. A batch from before the node's latest restart is ignored. `slot` is the batch's slot in `batches`.
+    private mutating func applyNodeCommands(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, slot: UInt32, effects: inout QuorumEffects
     ) {
         guard let origin = registerSender(of: header, effects: &effects) else { return serve(effects: &effects) }
@@ -80,10 +84,10 @@ extension QuorumMachine {
         }
         origin.raiseFloor(to: header.floor)
         let firstNewNumber = origin.next
-        var place = QuorumBatch.headerBytes
+        var offset = QuorumBatch.headerBytes
         for number in header.first..<header.end {
-            guard let command = QuorumCommand(bytes, at: place) else { return }
-            place = command.end
+            guard let command = QuorumCommand(bytes, at: offset) else { return }
+            offset = command.end
             #if PLANTED_FAULTS
                 if plantedFault == .forgetDuplicates, command.kind == .enqueue {
                     apply(command, bytes, number, of: origin, slot: slot, effects: &effects)
@@ -100,12 +104,19 @@ extension QuorumMachine {
         confirmAppliedCommands(of: origin, effects: &effects)
     }
 
+    /// Tells a node the number of its last applied command, if there is one. This confirms all earlier commands too.
     private func confirmAppliedCommands(of origin: QuorumOrigin, effects: inout QuorumEffects) {
         guard origin.next > 1 else { return }
         effects.confirm(
             QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: origin.next - 1))
     }
 
+    /// Applies one new command of a node, and then delivers or drops messages as needed.
+    ///
+    /// - Parameters:
+    ///   - bytes: The batch that contains the command.
+    ///   - number: The command's number, to which an answer refers.
+    ///   - slot: The batch's slot in `batches`.
     @inline(__always)
     private mutating func apply(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
@@ -129,14 +140,17 @@ extension QuorumMachine {
         case .prepare: prepare(command, bytes, number, of: origin, effects: &effects)
         case .abort: if let name = PreparedName(bytes.dropFirst(command.offset)) { abort(name, of: origin) }
         case .transactions: enqueueTransactions(command, bytes, of: origin, slot: slot, effects: &effects)
+        // Only the leader sends these commands; see `applyLeaderCommands`.
         case .nodeDown, .tick, .limit, .deadLettersTaken: break
         }
-        if !rotation.isEmpty || limits.limitsLength || hasExpiring { serve(effects: &effects) }
+        let mayDeliverOrDrop = !rotation.isEmpty || limits.limitsLength || hasExpiring
+        if mayDeliverOrDrop { serve(effects: &effects) }
     }
 
     // MARK: Answers
 
-    /// Answers a command, and stores the answer in case the node sends the command again.
+    /// Answers the command with this number, and stores the answer in case the node sends the command again. The
+    /// meaning of `value` and `second` depends on `kind`; see `QuorumAnswer`.
     func answer(
         _ number: UInt64, of origin: QuorumOrigin, _ kind: QuorumAnswer, _ value: UInt64 = 0, _ second: UInt64 = 0,
         effects: inout QuorumEffects
@@ -168,7 +182,8 @@ extension QuorumMachine {
                 return emitAnswer(number, of: origin, .forgotten, 0, 0, effects: &effects)
             }
             emitAnswer(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
-            // The delivery may have been lost with its answer.
+            // The delivery of a `get` may have been lost with its answer, so send it again if the consumer still holds
+            // it. The answer's value is the delivery's sequence.
             if kind == .got, let consumer = origin.consumer(command.number(bytes)),
                 let delivery = consumer.held.first(from: storedAnswer.value), delivery.sequence == storedAnswer.value
             {
@@ -181,6 +196,8 @@ extension QuorumMachine {
 
     // MARK: Messages in
 
+    /// Appends the message of an `enqueue` command to the queue, or records its refusal if the queue is full. The
+    /// message's bytes stay in the batch at `slot`.
     @inline(__always)
     private mutating func enqueue(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
@@ -205,6 +222,8 @@ extension QuorumMachine {
         totals.enqueued &+= 1
     }
 
+    /// The expiry of the message in an `enqueue` command. This is an inlined shortcut for the usual case that there is
+    /// no TTL.
     @inline(__always)
     private mutating func expiry(of command: QuorumCommand, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
         let hasOwnTTL = command.flags & QuorumBatch.Flags.expires != 0
@@ -212,7 +231,8 @@ extension QuorumMachine {
         return expiry(lifetime: hasOwnTTL ? command.number(bytes) : nil)
     }
 
-    /// The expiry of a message that arrives now.
+    /// When a message that arrives now expires, under the shorter of the queue's TTL and the message's own, in
+    /// milliseconds. Sets `hasExpiring` if there is a TTL.
     mutating func expiry(lifetime ownLifetime: UInt64?) -> UInt64 {
         guard limits.messageTTL != nil || ownLifetime != nil else { return QuorumEntry.never }
         let lifetime = min(limits.messageTTL ?? .max, ownLifetime ?? .max)
@@ -222,7 +242,8 @@ extension QuorumMachine {
         return didOverflow ? QuorumEntry.never : expiry
     }
 
-    /// Drops all ready messages and kept dead letters, and returns how many there were.
+    /// Discards all ready messages, and the dead letters that count towards the length (`keptCount`). Returns how many
+    /// there were.
     private mutating func purge() -> Int {
         let count = readyCount + keptCount
         deadLettersTaken(upTo: deadLettersTaken + UInt64(keptCount))
@@ -230,6 +251,7 @@ extension QuorumMachine {
         return count
     }
 
+    /// Answers whether the queue meets the command's `if-unused` and `if-empty` conditions. It deletes nothing.
     private func answerDeleteIf(
         _ command: QuorumCommand, _ number: UInt64, of origin: QuorumOrigin, effects: inout QuorumEffects
     ) {

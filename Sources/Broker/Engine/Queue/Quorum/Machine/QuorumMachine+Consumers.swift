@@ -5,18 +5,22 @@ extension QuorumMachine {
 
     // MARK: Deliveries
 
-    /// Delivers messages to the consumers in turn, until messages or credit run out. Then drops messages over the
-    /// length limit.
+    /// Delivers messages to the consumers in turn, until messages or credit run out. Then drops the messages at the
+    /// head that have expired or exceed the length limit.
     @inline(__always)
     mutating func serve(effects: inout QuorumEffects) {
         if readyCount > 0, !rotation.isEmpty { deliver(effects: &effects) }
-        if limits.limitsLength, !limits.rejectsPublishes, !limits.isSuspended {
+        let dropsOldestWhenFull = limits.limitsLength && !limits.rejectsPublishes && !limits.isSuspended
+        if dropsOldestWhenFull {
+            // Drop expired messages first, because that may already bring the queue within its limit.
             if hasExpiring { dropExpired() }
             dropOverLength()
         }
         if hasExpiring { dropExpired() }
     }
 
+    /// Gives one message at a time to the first consumer in the rotation. That consumer then goes behind the others of
+    /// its priority, or leaves the rotation if it has no credit left.
     private mutating func deliver(effects: inout QuorumEffects) {
         while readyCount > 0, let consumer = rotation.first {
             guard !consumer.isCancelled, consumer.hasCredit else {
@@ -35,12 +39,14 @@ extension QuorumMachine {
         }
     }
 
+    /// Removes `consumer`, which must be the first in the rotation.
     private mutating func leaveRotation(_ consumer: QuorumConsumer) {
         rotation.removeFirst()
         consumer.isInRotation = false
         if consumer.isCancelled { cancelledInRotation -= 1 }
     }
 
+    /// Makes a message the consumer's next unacknowledged delivery, and records the delivery in `effects`.
     @inline(__always)
     private mutating func assign(_ entry: QuorumEntry, to consumer: QuorumConsumer, effects: inout QuorumEffects) {
         let sequence = consumer.nextSequence
@@ -52,6 +58,8 @@ extension QuorumMachine {
         effects.deliver(entry, in: batches, to: consumer, sequence)
     }
 
+    /// Applies a `basic.get`: hands the first ready message to the pseudo-consumer that the command names, and answers
+    /// with the delivery's sequence. The pseudo-consumer is created with its first delivery.
     mutating func get(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
@@ -61,6 +69,7 @@ extension QuorumMachine {
         if let existingConsumer, !existingConsumer.isForGets {
             return answer(number, of: origin, .consumerExists, effects: &effects)
         }
+        // The node expects a pseudo-consumer that the queue may have ended. A new one would reuse its sequences.
         let mustExist = command.flags & QuorumBatch.Flags.known != 0
         if mustExist, existingConsumer == nil {
             return answer(number, of: origin, .forgotten, effects: &effects)
@@ -108,6 +117,8 @@ extension QuorumMachine {
 
     // MARK: Settlements
 
+    /// Applies a `settle` command, which has `size` ranges of sequences. Sequences that the consumer no longer holds
+    /// are skipped. The consumer may have credit again afterwards, so it returns to the rotation.
     mutating func settle(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin
     ) {
@@ -126,7 +137,8 @@ extension QuorumMachine {
         enterRotation(consumer)
     }
 
-    /// Settles a delivery that has been removed from its consumer or transaction.
+    /// Settles a delivery that has been removed from its consumer or transaction. With `toEnd`, a requeued message goes
+    /// to the back of the queue instead of ahead of the undelivered messages.
     @inline(__always)
     mutating func settle(_ entry: QuorumEntry, _ how: QuorumSettlement, toEnd: Bool) {
         unackedCount &-= 1
@@ -142,6 +154,8 @@ extension QuorumMachine {
 
     // MARK: Attaching and ending
 
+    /// Applies an `attach` command: subscribes a consumer, unless its id is taken or exclusive use forbids it, and
+    /// answers either way.
     mutating func attach(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
@@ -169,6 +183,7 @@ extension QuorumMachine {
         enterRotation(consumer)
     }
 
+    /// Puts a consumer into the rotation if it may take deliveries and is not there already.
     @inline(__always)
     mutating func enterRotation(_ consumer: QuorumConsumer) {
         guard !consumer.isInRotation, isActive(consumer), consumer.hasCredit else { return }
@@ -176,7 +191,8 @@ extension QuorumMachine {
         rotation.insertByPriority(consumer)
     }
 
-    /// Whether a consumer gets deliveries: it is not cancelled, and does not wait for the single active one.
+    /// Whether a consumer gets deliveries. In a queue with a single active consumer, only the first in `succession`
+    /// does.
     @inline(__always)
     func isActive(_ consumer: QuorumConsumer) -> Bool {
         guard consumer.isListed else { return false }
@@ -189,8 +205,9 @@ extension QuorumMachine {
         consumer.isCancelled = true
         consumerCount -= 1
         if consumer.isExclusive { exclusiveCount -= 1 }
-        if let place = succession.firstIndex(where: { $0 === consumer }) {
-            succession.remove(at: place)
+        if let index = succession.firstIndex(where: { $0 === consumer }) {
+            succession.remove(at: index)
+            // If this was the single active consumer, the next one takes over.
             if let next = succession.first { enterRotation(next) }
         }
         guard consumer.isInRotation else { return }
@@ -203,13 +220,14 @@ extension QuorumMachine {
     }
 
     /// Stops deliveries to a consumer, and requeues those after sequence `lastDelivered`, which never reached its
-    /// client.
+    /// client. `.max` means that all of them did.
     mutating func detach(_ consumer: QuorumConsumer, delivered lastDelivered: UInt64) {
         cancel(consumer)
         if lastDelivered < .max { takeBack(from: consumer, after: lastDelivered, delivered: lastDelivered, .client) }
     }
 
-    /// Stops deliveries to a consumer and requeues all its unacknowledged messages.
+    /// Stops deliveries to a consumer and requeues all its unacknowledged messages. Only those up to sequence
+    /// `lastDelivered` can count towards the delivery limit, and only if `cause` is `.client`.
     mutating func end(
         _ consumer: QuorumConsumer, delivered lastDelivered: UInt64 = .max, _ cause: QuorumReturn = .client
     ) {
@@ -217,7 +235,8 @@ extension QuorumMachine {
         takeBack(from: consumer, after: 0, delivered: lastDelivered, cause)
     }
 
-    /// Requeues the deliveries after `sequence` that a consumer holds.
+    /// Requeues the deliveries after `sequence` that a consumer holds. Those up to `lastDelivered` come back for the
+    /// given `cause`. Later ones never reached the client, so they count as lost.
     private mutating func takeBack(
         from consumer: QuorumConsumer, after sequence: UInt64, delivered lastDelivered: UInt64, _ cause: QuorumReturn
     ) {

@@ -38,7 +38,7 @@ struct QuorumMachine: ~Copyable {
     /// The log's time in milliseconds, which never goes back.
     var now: UInt64 = 0
 
-    /// Bytes of the bodies of ready messages, and of dead letters.
+    /// The total size of the bodies of ready messages, and of dead letters, in bytes.
     var readyBytes = 0
     var deadLetterBytes = 0
     var unackedCount = 0
@@ -93,7 +93,7 @@ struct QuorumMachine: ~Copyable {
     /// confirm until the node reports that it has received them, because an earlier reply may have been lost.
     func refusals(before place: QuorumEffects.Place) -> [UInt64] {
         guard let origin = origin(place.node), origin.incarnation == place.incarnation else { return [] }
-        return origin.storedAnswers.filter { $0.kind == nil && $0.number <= place.number }.map(\.number)
+        return origin.storedAnswers.filter { $0.isRefusedPublish && $0.number <= place.number }.map(\.number)
     }
 
     /// Returns the state of the node that sent a batch, after resetting it if the incarnation is new. Returns nil if
@@ -101,12 +101,13 @@ struct QuorumMachine: ~Copyable {
     mutating func registerSender(of header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
         guard let knownOrigin = origin(header.node) else {
             let newOrigin = QuorumOrigin(node: header.node, incarnation: header.incarnation)
-            let place = origins.firstIndex { $0.node > header.node } ?? origins.count
-            origins.insert(newOrigin, at: place)
+            let index = origins.firstIndex { $0.node > header.node } ?? origins.count
+            origins.insert(newOrigin, at: index)
             return newOrigin
         }
         guard header.incarnation >= knownOrigin.incarnation else { return nil }
         if header.incarnation > knownOrigin.incarnation {
+            // The node has restarted, so its consumers are gone and their deliveries can go to others.
             endConsumers(of: knownOrigin)
             knownOrigin.begin(header.incarnation)
             serve(effects: &effects)
@@ -116,6 +117,7 @@ struct QuorumMachine: ~Copyable {
 
     // MARK: Messages
 
+    /// The message that is delivered next. Messages that came back from consumers go first.
     var head: QuorumEntry? {
         if !returned.isEmpty { return returned.first }
         return ready.isEmpty ? nil : ready.first
@@ -140,7 +142,7 @@ struct QuorumMachine: ~Copyable {
         return limits.isOver(count: readyCount + keptCount + 1, bytes: readyBytes &+ keptBytes &+ bodyBytes)
     }
 
-    /// Takes the next message in order.
+    /// Removes and returns `head`; nil if no message is ready.
     @inline(__always)
     mutating func removeHead() -> QuorumEntry? {
         let entry: QuorumEntry
@@ -183,8 +185,9 @@ struct QuorumMachine: ~Copyable {
         }
     }
 
-    /// Requeues a message that a consumer did not acknowledge. Only returns caused by a client count towards the
-    /// delivery limit, and a message over that limit is dropped instead.
+    /// Requeues a message that a consumer did not acknowledge: at the back of the queue if `toEnd` is set, otherwise
+    /// ahead of the undelivered messages. Only returns caused by a client count towards the delivery limit, and a
+    /// message over that limit is dropped instead.
     mutating func takeBack(_ entry: QuorumEntry, toEnd: Bool, _ cause: QuorumReturn = .client) {
         var entry = entry
         switch cause {
@@ -193,19 +196,21 @@ struct QuorumMachine: ~Copyable {
             if let limit = limits.deliveryLimit, entry.deliveryCount > limit, !limits.isSuspended {
                 return drop(entry, .deliveryLimit)
             }
+        // A count of at least 1 marks the next delivery as redelivered.
         case .lost: entry.deliveryCount = max(entry.deliveryCount, 1)
         }
         if toEnd { ready.append(entry) } else { returned.append(entry) }
         readyBytes &+= Int(entry.bodyBytes)
     }
 
-    /// Drops expired messages at the head only.
+    /// Drops expired messages from the head of the queue, and stops at the first one that has not expired.
     @inline(never)
     mutating func dropExpired() {
         while let head, head.expiry <= now, let entry = removeHead() { drop(entry, .expired) }
         if readyCount == 0, unackedCount == 0 { hasExpiring = false }
     }
 
+    /// Drops messages from the head until the queue is within its length limit, but no more than `count`.
     @inline(never)
     mutating func dropOverLength(atMost count: Int = .max) {
         var remaining = count

@@ -9,9 +9,12 @@ final class QuorumOrigin {
         let kind: QuorumAnswer?
         let value: UInt64
         let second: UInt64
+
+        var isRefusedPublish: Bool { kind == nil }
     }
 
     let node: UInt32
+    /// The latest start of the node that the queue has heard from. The number rises with each start.
     private(set) var incarnation: UInt64
     /// The number of its next command.
     var next: UInt64 = 1
@@ -44,16 +47,20 @@ final class QuorumOrigin {
 
     // MARK: Answers
 
+    /// Records that the node has received the answers to all commands below `number`, and discards these answers. The
+    /// floor never passes the next command.
     func raiseFloor(to number: UInt64) {
         guard number > floor else { return }
         floor = min(number, next)
         while let first = storedAnswers.first, first.number < floor { storedAnswers.removeFirst() }
     }
 
+    /// Keeps an answer, unless the node has reported that it no longer needs it.
     func store(_ answer: Stored) {
         if answer.number >= floor { storedAnswers.append(answer) }
     }
 
+    /// Finds the stored answer to a command by binary search; nil if there is none.
     func answer(to number: UInt64) -> Stored? {
         var low = 0
         var high = storedAnswers.count
@@ -66,21 +73,21 @@ final class QuorumOrigin {
 
     /// Discards the stored answers when the node is down, because they may refer to consumers that have been ended.
     /// Refusals of publishes stay, because the node must get the same answer when it asks again.
-    func forgetAnswers() { storedAnswers.removeAll { $0.kind != nil } }
+    func forgetAnswers() { storedAnswers.removeAll { !$0.isRefusedPublish } }
 
     // MARK: Consumers
 
     @inline(__always)
     func consumer(_ id: UInt64) -> QuorumConsumer? {
-        let place = place(of: id)
-        return place < consumers.count && consumers[place].id == id ? consumers[place] : nil
+        let index = insertionIndex(of: id)
+        return index < consumers.count && consumers[index].id == id ? consumers[index] : nil
     }
 
-    func add(_ consumer: QuorumConsumer) { consumers.insert(consumer, at: place(of: consumer.id)) }
+    func add(_ consumer: QuorumConsumer) { consumers.insert(consumer, at: insertionIndex(of: consumer.id)) }
 
     func remove(_ id: UInt64) -> QuorumConsumer? {
-        let place = place(of: id)
-        return place < consumers.count && consumers[place].id == id ? consumers.remove(at: place) : nil
+        let index = insertionIndex(of: id)
+        return index < consumers.count && consumers[index].id == id ? consumers.remove(at: index) : nil
     }
 
     func removeConsumers() -> ContiguousArray<QuorumConsumer> {
@@ -88,13 +95,16 @@ final class QuorumOrigin {
         return consumers
     }
 
+    /// Removes and returns the pseudo-consumer that holds the deliveries of a prepared transaction; nil if there is
+    /// none.
     func removePrepared(_ name: PreparedName) -> QuorumConsumer? {
-        let place = prepared.firstIndex { $0.id == name.number && $0.incarnation == name.incarnation }
-        return place.map { prepared.remove(at: $0) }
+        let index = prepared.firstIndex { $0.id == name.number && $0.incarnation == name.incarnation }
+        return index.map { prepared.remove(at: $0) }
     }
 
+    /// The index in `consumers` at which the consumer with this id is, or would be inserted.
     @inline(__always)
-    private func place(of id: UInt64) -> Int {
+    private func insertionIndex(of id: UInt64) -> Int {
         var low = 0
         var high = consumers.count
         while low < high {
@@ -111,7 +121,9 @@ final class QuorumOrigin {
         node: UInt32, incarnation: UInt64, next: UInt64, floor: UInt64, lastTransaction: UInt64, stored: Deque<Stored>
     ) {
         guard lastTransaction < QuorumBatch.numberLimit else { return nil }
+        // A batch must begin below `numberLimit`, but may end above it.
         guard next >= 1, next <= QuorumBatch.numberLimit * 2, floor >= 1, floor <= next else { return nil }
+        // The answers must be in ascending order, and belong to commands in `floor..<next`.
         var previousNumber = floor - 1
         for answer in stored {
             guard answer.number > previousNumber, answer.number < next else { return nil }

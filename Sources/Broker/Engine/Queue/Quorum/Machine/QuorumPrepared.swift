@@ -31,8 +31,8 @@ extension PreparedName {
 /// tells the queue to settle them, even if the node has restarted in between (`QuorumOutboxItem`). If the transaction
 /// was not committed, the deliveries are requeued (abort).
 extension QuorumBatch {
-    /// Asks the queue to keep deliveries of a consumer for a transaction. The answer says how many of them the consumer
-    /// no longer held.
+    /// Asks the queue to keep the deliveries in `ranges` of a consumer for the transaction with this `number`. The
+    /// answer says how many of them the consumer no longer held.
     mutating func prepare(_ number: UInt64, _ consumer: UInt64, _ ranges: some Collection<ClosedRange<UInt64>>) {
         begin(.prepare)
         write(ranges, of: consumer)
@@ -48,7 +48,7 @@ extension QuorumBatch {
 }
 
 extension QuorumCommand {
-    /// Whether all ranges are valid and in ascending order.
+    /// Whether all ranges of a `prepare` are valid, in ascending order and without overlap.
     func hasAscendingRanges(_ batch: UnsafeRawBufferPointer) -> Bool {
         var previousEnd: UInt64 = 0
         for index in 0..<Int(size) {
@@ -84,6 +84,7 @@ extension QuorumMachine {
         }
         if holder.held.count > 0 { origin.prepared.append(holder) }
         answer(number, of: origin, .prepared, missingCount, effects: &effects)
+        // The consumer holds fewer deliveries now, so it may have credit again.
         if let consumer { enterRotation(consumer) }
     }
 
@@ -94,6 +95,7 @@ extension QuorumMachine {
         while let entry = prepared.held.popFirst(from: &next, through: .max) { settle(entry, how, toEnd: false) }
     }
 
+    /// Requeues the deliveries that were kept for a transaction, by ending the pseudo-consumer that holds them.
     mutating func abort(_ name: PreparedName, of origin: QuorumOrigin) {
         if let prepared = origin.removePrepared(name) { end(prepared) }
     }

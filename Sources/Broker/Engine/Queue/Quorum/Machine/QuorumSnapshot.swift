@@ -3,7 +3,8 @@ internal import WarrenBasics
 
 /// The whole state of a quorum queue as bytes: the same state produces the same bytes on every member.
 ///
-/// Sizes are in bytes; numbers are little-endian. A list is its length 4 and its elements.
+/// In the table, the number after a field is its size in bytes. Numbers are little-endian. A list consists of its
+/// length (4 bytes) and its elements.
 ///
 ///     snapshot      format 4 | limits 40 | the log's time 8 | each total 8 | list of nodes | rotation
 ///                   | succession, only with a single active consumer | last dead letter that has arrived 8
@@ -21,6 +22,7 @@ enum QuorumSnapshot {
     /// This older format has neither dead letters nor transactions. The number of the other ready messages comes after
     /// the messages that came back.
     static let formerFormat: UInt32 = 1
+    /// The sizes of the parts of a snapshot, for the estimate in `QuorumMachine.liveBytes`.
     static let entryBytes = 20
     static let originBytes = 44
     static let answerBytes = 25
@@ -65,6 +67,8 @@ extension QuorumMachine {
         for count in [returned.count, ready.count, deadLetters.count] { bytes.appendNumber(UInt64(count)) }
     }
 
+    /// Appends a list that identifies each consumer by its node and id. The consumers' state is written with their
+    /// nodes.
     private func appendNames(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
         bytes.appendNumber(UInt32(consumers.count))
         // order-free: `consumers` is an ordered collection.
@@ -74,6 +78,7 @@ extension QuorumMachine {
         }
     }
 
+    /// Appends a node's state with its answers, consumers and prepared transactions. For `holders`, see `appendHead`.
     private func append(
         _ origin: QuorumOrigin, to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]
     ) {
@@ -99,6 +104,8 @@ extension QuorumMachine {
         }
     }
 
+    /// Appends a consumer's fields and the number of its deliveries. The deliveries themselves are written later, so a
+    /// consumer that has any is added to `holders` with the offset at which they belong.
     private func append(
         _ consumer: QuorumConsumer, to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]
     ) {
@@ -107,9 +114,12 @@ extension QuorumMachine {
         bytes.appendNumber(consumer.nextSequence)
         bytes.appendNumber(consumer.prefetch)
         bytes.appendNumber(consumer.priority)
-        bytes.append(
-            (consumer.isExclusive ? Flags.exclusive : 0) | (consumer.isAutomaticAck ? Flags.automaticAck : 0)
-                | (consumer.isForGets ? Flags.forGets : 0) | (consumer.isCancelled ? Flags.cancelled : 0))
+        var flags: UInt8 = 0
+        if consumer.isExclusive { flags |= Flags.exclusive }
+        if consumer.isAutomaticAck { flags |= Flags.automaticAck }
+        if consumer.isForGets { flags |= Flags.forGets }
+        if consumer.isCancelled { flags |= Flags.cancelled }
+        bytes.append(flags)
         bytes.append(UInt8(truncatingIfNeeded: consumer.tag.count))
         bytes.append(contentsOf: consumer.tag)
         bytes.appendNumber(UInt64(consumer.held.count))
@@ -128,7 +138,7 @@ extension QuorumMachine {
 /// Writes a machine's snapshot part by part. The machine must not change meanwhile.
 struct QuorumSnapshotWriter {
     /// A consumer with deliveries, and the offset in the head at which they are to be inserted.
-    fileprivate typealias Holder = (place: Int, consumer: QuorumConsumer)
+    fileprivate typealias Holder = (headOffset: Int, consumer: QuorumConsumer)
 
     /// Room for the parts of a snapshot that `QuorumMachine.liveBytes` does not count, such as the limits and totals.
     private static let headroomBytes = 1024
@@ -138,10 +148,10 @@ struct QuorumSnapshotWriter {
     private var headWritten = 0
     private var holders: [Holder] = []
     /// The index in `holders` of the consumer whose deliveries are written next, and its first unwritten sequence.
-    private var holder = 0
-    private var sequence: UInt64 = 0
+    private var holderIndex = 0
+    private var nextSequence: UInt64 = 0
     /// How many messages have been written from `returned`, `ready` and `deadLetters`, which are written in that order.
-    private var count = 0
+    private var queuedWritten = 0
 
     /// Appends about `limit` bytes; returns whether the snapshot is complete.
     mutating func write(_ machine: borrowing QuorumMachine, atMost limit: Int, to bytes: inout [UInt8]) -> Bool {
@@ -153,7 +163,7 @@ struct QuorumSnapshotWriter {
         // The size of `bytes` at which this call stops. The comparison prevents an overflow.
         let end = limit < .max - bytes.count ? bytes.count + limit : .max
         guard writeHeldDeliveries(of: machine, until: end, to: &bytes) else { return false }
-        writeHead(through: head.count, to: &bytes)
+        writeHead(upTo: head.count, to: &bytes)
         return writeQueuedMessages(of: machine, until: end, to: &bytes)
     }
 
@@ -162,16 +172,16 @@ struct QuorumSnapshotWriter {
     private mutating func writeHeldDeliveries(
         of machine: borrowing QuorumMachine, until end: Int, to bytes: inout [UInt8]
     ) -> Bool {
-        while holder < holders.count {
-            writeHead(through: holders[holder].place, to: &bytes)
-            while let delivery = holders[holder].consumer.held.first(from: sequence) {
+        while holderIndex < holders.count {
+            writeHead(upTo: holders[holderIndex].headOffset, to: &bytes)
+            while let delivery = holders[holderIndex].consumer.held.first(from: nextSequence) {
                 guard bytes.count < end else { return false }
                 bytes.appendNumber(delivery.sequence)
                 machine.append(delivery.entry, to: &bytes)
-                sequence = delivery.sequence + 1
+                nextSequence = delivery.sequence + 1
             }
-            holder += 1
-            sequence = 0
+            holderIndex += 1
+            nextSequence = 0
         }
         return true
     }
@@ -183,23 +193,24 @@ struct QuorumSnapshotWriter {
         let returnedCount = machine.returned.count
         let deadLettersStart = returnedCount + machine.ready.count
         let totalCount = deadLettersStart + machine.deadLetters.count
-        while count < totalCount, bytes.count < end {
+        while queuedWritten < totalCount, bytes.count < end {
             let entry =
-                if count < returnedCount {
-                    machine.returned[count]
-                } else if count < deadLettersStart {
-                    machine.ready[count - returnedCount]
+                if queuedWritten < returnedCount {
+                    machine.returned[queuedWritten]
+                } else if queuedWritten < deadLettersStart {
+                    machine.ready[queuedWritten - returnedCount]
                 } else {
-                    machine.deadLetters[count - deadLettersStart]
+                    machine.deadLetters[queuedWritten - deadLettersStart]
                 }
             machine.append(entry, to: &bytes)
-            count += 1
+            queuedWritten += 1
         }
-        return count == totalCount
+        return queuedWritten == totalCount
     }
 
-    private mutating func writeHead(through place: Int, to bytes: inout [UInt8]) {
-        bytes += head[headWritten..<place]
-        headWritten = place
+    /// Appends the bytes of the head before `offset` that have not been written yet.
+    private mutating func writeHead(upTo offset: Int, to bytes: inout [UInt8]) {
+        bytes += head[headWritten..<offset]
+        headWritten = offset
     }
 }

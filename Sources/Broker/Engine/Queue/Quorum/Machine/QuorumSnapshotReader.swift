@@ -12,6 +12,7 @@ extension QuorumMachine {
         }
     }
 
+    /// Reads the parts of a snapshot in the order in which they were written, and rebuilds the counters on the way.
     private mutating func restore(from snapshot: UnsafeRawBufferPointer) throws(QuorumSnapshotError) {
         var reader = QuorumSnapshotReader(snapshot)
         let format = try reader.number(UInt32.self)
@@ -48,6 +49,8 @@ extension QuorumMachine {
         reader.finish(&batches)
     }
 
+    /// Reads the state of one node with its consumers and transactions, and appends it to `origins`. The nodes must
+    /// come in ascending order.
     private mutating func readOrigin(
         _ reader: inout QuorumSnapshotReader, isOldFormat: Bool
     ) throws(QuorumSnapshotError) {
@@ -68,6 +71,7 @@ extension QuorumMachine {
         if !isOldFormat { try readTransactions(of: origin, &reader) }
     }
 
+    /// Reads a node's consumers, which must come in the order of their ids, and counts those that are subscribed.
     private mutating func readConsumers(
         of origin: QuorumOrigin, _ reader: inout QuorumSnapshotReader
     ) throws(QuorumSnapshotError) {
@@ -103,7 +107,8 @@ extension QuorumMachine {
             let number: UInt64 = try reader.number()
             let rawKind: UInt8 = try reader.number()
             let kind = QuorumAnswer(rawValue: rawKind)
-            guard kind != nil || rawKind == 0 else { throw reader.error("an unknown answer") }
+            let isRefusedPublish = rawKind == 0
+            guard kind != nil || isRefusedPublish else { throw reader.error("an unknown answer") }
             stored.append(
                 QuorumOrigin.Stored(
                     number: number, kind: kind, value: try reader.number(), second: try reader.number()))
@@ -150,6 +155,8 @@ extension QuorumMachine {
         }
     }
 
+    /// Reads the rotation and, with a single active consumer, the succession. Checks that the rotation holds exactly
+    /// the active consumers that have credit.
     private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
         rotation = try readNames(&reader)
         if limits.hasSingleActiveConsumer {
@@ -168,7 +175,8 @@ extension QuorumMachine {
         }
     }
 
-    /// Reads a list of consumers that are not cancelled, each named once.
+    /// Reads a list of node numbers and consumer ids, and returns these consumers, which have been restored already.
+    /// Each must be subscribed and may appear only once.
     private func readNames(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
         var listedConsumers = Deque<QuorumConsumer>()
         var seenConsumers: Set<ObjectIdentifier> = []
@@ -183,6 +191,7 @@ extension QuorumMachine {
         return listedConsumers
     }
 
+    /// Reads a ready message and counts its bytes. The caller appends it to `returned` or `ready`.
     private mutating func readReady(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {
         let entry = try readEntry(&reader)
         guard entry.dropReason == nil else { throw reader.error("a dead letter among the others") }
@@ -207,22 +216,22 @@ extension QuorumMachine {
 
 /// A `ByteReader` whose errors include the offset, and that puts a snapshot's messages into new batches.
 private struct QuorumSnapshotReader {
-    private let size: Int
+    private let snapshotBytes: Int
     private var reader: ByteReader
     /// The batch that is being filled with messages, and its slot in the table, which stays empty until the batch is
     /// full.
-    private var piece: [UInt8] = []
+    private var openBatch: [UInt8] = []
     private var slot: UInt32?
 
     init(_ snapshot: UnsafeRawBufferPointer) {
-        size = snapshot.count
+        snapshotBytes = snapshot.count
         reader = ByteReader(snapshot)
     }
 
     var isAtEnd: Bool { reader.remaining == 0 }
 
     func error(_ what: String) -> QuorumSnapshotError {
-        QuorumSnapshotError(what: "\(what), before byte \(size - reader.remaining)")
+        QuorumSnapshotError(what: "\(what), before byte \(snapshotBytes - reader.remaining)")
     }
 
     mutating func bytes(_ count: Int) throws(QuorumSnapshotError) -> UnsafeRawBufferPointer {
@@ -237,6 +246,8 @@ private struct QuorumSnapshotReader {
         return number
     }
 
+    /// Reads one message, copies its bytes into the batch that is being filled, and returns an entry that refers to
+    /// them there. A full batch is first put into `table`.
     mutating func entry(_ table: inout QuorumBatchTable) throws(QuorumSnapshotError) -> QuorumEntry {
         let size: UInt32 = try number()
         let deliveryCount: UInt32 = try number()
@@ -246,24 +257,25 @@ private struct QuorumSnapshotReader {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked else {
             throw error("a message that is none")
         }
-        if !piece.isEmpty, piece.count + message.count > QuorumSnapshot.pieceBytes { finish(&table) }
+        if !openBatch.isEmpty, openBatch.count + message.count > QuorumSnapshot.pieceBytes { finish(&table) }
         let slot = self.slot ?? table.addEmpty()
         self.slot = slot
         table.retain(slot)
         let entry = QuorumEntry(
-            batch: slot, offset: UInt32(piece.count), byteCount: size, bodyBytes: UInt32(shape.bodyBytes),
+            batch: slot, offset: UInt32(openBatch.count), byteCount: size, bodyBytes: UInt32(shape.bodyBytes),
             expiry: expiry, deliveryCount: deliveryCount, flags: flags)
         guard entry.isPlausible else { throw error("a message with other flags") }
-        piece += message
+        openBatch += message
         return entry
     }
 
-    /// Puts the batch that is being filled into the table.
+    /// Puts the batch that is being filled into the table, and gives up the reference from `addEmpty`. From then on
+    /// only its messages keep the batch alive.
     mutating func finish(_ table: inout QuorumBatchTable) {
         guard let slot else { return }
-        table.fill(slot, with: piece)
+        table.fill(slot, with: openBatch)
         table.release(slot)
-        piece = []
+        openBatch = []
         self.slot = nil
     }
 }

@@ -35,29 +35,33 @@ struct QuorumOutboxItem {
         self.lifetime = lifetime
     }
 
-    /// Reads the item at an offset in a batch, without reading `end` or beyond; nil if it is malformed or incomplete.
-    init?(_ batch: UnsafeRawBufferPointer, at place: Int, before end: Int) {
-        var reader = ByteReader(batch, at: place)
+    /// Reads the item that begins at `itemOffset` in a batch. Returns nil if it is malformed or extends past the offset
+    /// `end`.
+    init?(_ batch: UnsafeRawBufferPointer, at itemOffset: Int, before end: Int) {
+        var reader = ByteReader(batch, at: itemOffset)
         guard end <= batch.count, let transaction = reader.uint64(), let lifetime = reader.uint64(),
-            let flags = reader.uint32().flatMap(OutboxFlags.init), let size = reader.uint32(), transaction > 0,
-            transaction < QuorumBatch.numberLimit, flags.settlement == nil || size == PreparedName.byteCount
+            let flags = reader.uint32().flatMap(OutboxFlags.init), let size = reader.uint32()
         else { return nil }
+        guard transaction > 0, transaction < QuorumBatch.numberLimit else { return nil }
+        let isSettlement = flags.settlement != nil
+        if isSettlement, size != PreparedName.byteCount { return nil }
         self.init(
             transaction: transaction, isPersistent: flags.isPersistent, lifetime: lifetime == .max ? nil : lifetime,
             isDeadLetter: flags.isDeadLetter)
         settlement = flags.settlement
-        offset = place + Self.headerBytes
+        offset = itemOffset + Self.headerBytes
         byteCount = Int(size)
         guard end - offset >= byteCount else { return nil }
     }
 
+    /// The item's payload: a message, or the `PreparedName` of a settlement.
     func message(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: batch[offset..<end])
     }
 }
 
 extension QuorumBatch {
-    /// Appends transactions, whose messages `body` adds.
+    /// Appends a `transactions` command. `body` adds its items, and their total size is filled in afterwards.
     mutating func transactions(_ body: (inout QuorumBatch) -> Void) {
         begin(.transactions, flags: Flags.keepsOldest)
         let start = bytes.count
@@ -88,12 +92,14 @@ extension QuorumBatch {
 }
 
 extension QuorumCommand {
-    /// Whether all items are valid and their transactions in order.
+    /// Whether all items of a `transactions` command are well formed and in the order of their transactions. A message
+    /// must have its body inline, not in chunks.
     func hasPlausibleItems(_ batch: UnsafeRawBufferPointer) -> Bool {
-        var place = offset
+        var itemOffset = offset
         var previousTransaction: UInt64 = 0
-        while place < end {
-            guard let item = QuorumOutboxItem(batch, at: place, before: end), item.transaction >= previousTransaction
+        while itemOffset < end {
+            guard let item = QuorumOutboxItem(batch, at: itemOffset, before: end),
+                item.transaction >= previousTransaction
             else {
                 return false
             }
@@ -103,25 +109,27 @@ extension QuorumCommand {
                 }
             }
             previousTransaction = item.transaction
-            place = item.end
+            itemOffset = item.end
         }
         return true
     }
 }
 
 extension QuorumMachine {
-    /// Adds the messages of transactions that have not been applied yet. A client's messages are committed already, so
-    /// even a full queue that refuses publishes accepts them. Such a queue does refuse dead letters, because those
-    /// could make it grow without limit.
+    /// Applies a `transactions` command: enqueues its messages and settles its prepared deliveries. Transactions that
+    /// were applied before are skipped.
+    ///
+    /// A client's messages are committed already, so even a full queue that refuses publishes accepts them. Such a
+    /// queue does refuse dead letters, because those could make it grow without limit.
     mutating func enqueueTransactions(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
         effects: inout QuorumEffects
     ) {
         let lastAppliedTransaction = origin.lastTransaction
-        var place = command.offset
+        var itemOffset = command.offset
         var addedCount = 0
-        while place < command.end, let item = QuorumOutboxItem(bytes, at: place, before: command.end) {
-            place = item.end
+        while itemOffset < command.end, let item = QuorumOutboxItem(bytes, at: itemOffset, before: command.end) {
+            itemOffset = item.end
             guard item.transaction > lastAppliedTransaction else { continue }
             origin.lastTransaction = item.transaction
             if let how = item.settlement {
@@ -160,6 +168,8 @@ extension QuorumMachine {
         totals.enqueued &+= 1
     }
 
+    /// Whether the command was logged by an earlier version, in which even a queue that refuses publishes dropped its
+    /// oldest messages to make room for a transaction.
     private func dropsOldest(for command: QuorumCommand) -> Bool {
         #if PLANTED_FAULTS
             if plantedFault == .dropForCommits { return true }
