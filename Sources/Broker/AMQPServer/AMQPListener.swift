@@ -106,7 +106,7 @@ package struct AMQPListener {
     private static func setUpConnection(_ channel: any NIOCore.Channel, tls: ServerTLS?, driver: NodeDriver) throws {
         let hasSpareDescriptors = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
             of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
-        // Throwing here closes the socket.
+        // The result is nil if the channel gives no access to its descriptor. Throwing here closes the socket.
         guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
         try tls?.encrypt(channel)
         try channel.pipeline.syncOperations.addHandler(

@@ -21,8 +21,9 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     /// Received bytes that the connection has not parsed yet: an incomplete frame, or all bytes that arrived while the
     /// connection had paused reading.
     private var unparsed: ByteBuffer?
-    /// Whether the connection left bytes in `unparsed` because it did not want to read. `isReading` cannot show this,
-    /// because the connection may want to read again before `update` asks it.
+    /// Whether `unparsed` holds bytes that the connection left there because it had paused reading. They must be
+    /// offered again when it resumes. `isReading` cannot show this, because a short pause may end before `update` has
+    /// noticed it.
     private var hasBytesLeftByPause = false
     private var isReading = true
     private var isClosing = false
@@ -50,17 +51,18 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         if let tls = event as? ClientTLS { accept(tls: tls, context) }
     }
 
-    /// Hands the connection to the node.
+    /// Creates the node's `Connection` for this socket, or closes the socket if the node has ended. `tls` is the result
+    /// of the TLS handshake, or nil on a port without TLS.
     private func accept(tls: ClientTLS?, _ context: ChannelHandlerContext) {
         guard let node = driver.node, !driver.hasEnded else {
             context.close(promise: nil)
             return
         }
-        func text(_ address: SocketAddress?) -> String {
+        func hostAndPort(_ address: SocketAddress?) -> String {
             address.map { "\($0.ipAddress ?? "local"):\($0.port ?? 0)" } ?? "unknown"
         }
         let connection = node.accept(
-            peer: text(context.remoteAddress), local: text(context.localAddress),
+            peer: hostAndPort(context.remoteAddress), local: hostAndPort(context.localAddress),
             isFromThisMachine: ThisMachine.isOrigin(
                 ofPeer: context.remoteAddress?.ipAddress, localAddress: context.localAddress?.ipAddress),
             now: driver.now)
@@ -93,6 +95,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         consume(bytes)
     }
 
+    /// Passes bytes to the connection, and keeps in `unparsed` those that it has not parsed.
     private func consume(_ bytes: consuming ByteBuffer) {
         guard let connection, let node = driver.node else { return }
         let parsedCount = bytes.withUnsafeReadableBytes { node.receive($0, on: connection, now: driver.now) }
@@ -105,6 +108,8 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         hasBytesLeftByPause = !connection.wantsReading
     }
 
+    /// Ticks the node, so that it acts on the bytes that were just read. Reading pauses first if `pacing` expects that
+    /// to gather more publishes.
     func channelReadComplete(context: ChannelHandlerContext) {
         if !isPausing, let connection,
             pacing.shouldPause(afterReading: connection.takePublishesInRow(), at: driver.now.nanoseconds)
@@ -147,6 +152,8 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     // MARK: Transport
 
+    /// Sends the connection's outbound bytes, and reads from the socket only while the connection wants more and the
+    /// client reads its replies. A finished connection is closed instead.
     func update(_ connection: Connection) {
         guard let context, !isClosing else { return }
         if connection.isFinished { return finish(connection, context) }
@@ -175,6 +182,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         }
         isClosing = !connection.awaitsHangUp
         sendAll(connection, context)
+        // Keep reading while the connection waits for the client to hang up.
         guard isClosing else { return setReading(true, context) }
         // The empty write completes once all earlier bytes have been sent.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in
@@ -195,6 +203,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }
 
+    /// The bytes that have been written to the channel and are still in its buffer.
     var unsentBytes: Int {
         guard mayHaveUnsent else { return 0 }
         let bytes = (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
@@ -202,6 +211,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         return bytes
     }
 
+    /// Turns reading from the socket on or off. While reading is on, bytes left over from a pause are parsed too.
     private func setReading(_ shouldRead: Bool, _ context: ChannelHandlerContext) {
         if shouldRead != isReading {
             isReading = shouldRead

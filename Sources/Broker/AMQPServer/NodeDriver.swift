@@ -56,17 +56,17 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         let node: Node
         if let data {
             let directory = try DataDirectory(path: data.path, isMember: membership != nil)
-            guard !isJournalGone || data.salvages else { throw directory.missingJournalError }
+            if isJournalGone, !data.salvages { throw directory.missingJournalError }
             if let membership {
-                let seconds = UInt64(Date().timeIntervalSince1970)
-                configuration.cluster = membership(try directory.raiseIncarnation(above: seconds))
+                // A member of a cluster stores its incarnation (the number of this start) beside its journal.
+                let wallClockSeconds = UInt64(Date().timeIntervalSince1970)
+                configuration.cluster = membership(try directory.raiseIncarnation(above: wallClockSeconds))
             }
             let files = FileStorage(
                 directory, sync: data.sync, roomBytes: FileStorage.preallocatedBytes(for: configuration.segmentBytes)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
-            // A cluster node's incarnation (the number of this start) is stored beside its journal. A single node uses
-            // the wall clock instead, and corrects the number itself if the clock was set back.
+            // A single node uses the wall clock as its incarnation, and corrects it if the clock was set back.
             if configuration.cluster == nil { configuration.incarnation = wallClockNanoseconds }
             node = Node(configuration, now: now)
             summary = try Self.recover(
@@ -88,7 +88,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         scheduleTick()
     }
 
-    /// Replays the journal of a directory into a new node.
+    /// Replays the journal of a directory into a new node. With `salvages`, damaged parts are skipped instead of
+    /// causing an error. With `isJournalGone`, the missing journal is reported as damage.
     private static func recover(
         _ node: Node, from directory: DataDirectory, salvages: Bool, isJournalGone: Bool,
         progress: (DataDirectory.Progress) -> Void
@@ -150,6 +151,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         return storage
     }
 
+    /// Called when a socket has been accepted. Its handler is remembered so that `crash` can reset the socket.
     func opened(_ handler: ConnectionHandler) { handlers[ObjectIdentifier(handler)] = handler }
 
     func closed(_ handler: ConnectionHandler) { handlers[ObjectIdentifier(handler)] = nil }
@@ -160,19 +162,20 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     /// sockets again, so without a pause all clients would wait until the last tick.
     private static let pauseNanoseconds: UInt64 = 10_000
 
-    /// Runs a tick and schedules the next one.
+    /// Runs a tick and schedules the next one: almost at once if work is left, otherwise at the node's next deadline.
     package func tick() {
         guard let node, !hasEnded else { return }
         let begin = now
-        if meter.longest != nil { meter.tickBegins(at: begin) }
+        if meter.isMeasuring { meter.tickBegins(at: begin) }
         beforeTick?(node, begin)
         let outcome = node.tick(now: begin)
-        if meter.longest != nil { meter.tickEnds(at: now) }
+        if meter.isMeasuring { meter.tickEnds(at: now) }
         afterTick?(node)
         let nextTick = outcome.hasMore ? begin : outcome.nextDeadline
         if let nextTick { setAlarm(nextTick) }
     }
 
+    /// Runs a tick after the event loop's current work. Several calls before then result in a single tick.
     func scheduleTick() {
         guard !isTickScheduled else { return }
         isTickScheduled = true
@@ -194,7 +197,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         }
         // In a debug build, setting the alarm may itself use up most of the pause. If less than half is left, set the
         // alarm again with twice the pause.
-        guard now.nanoseconds + pause / 2 > time.nanoseconds else { return }
+        let isPauseMostlyOver = now.nanoseconds + pause / 2 > time.nanoseconds
+        guard isPauseMostlyOver else { return }
         alarmDeadline = nil
         setAlarm(deadline, pause: pause * 2)
     }
@@ -202,7 +206,10 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     /// Begins a new measurement of the longest tick.
     func measureTicks() { meter.start() }
 
+    /// Runs `work` on the event loop, followed by a tick. If the node has stopped, `work` is called with nil, possibly
+    /// on the caller's thread.
     package func perform(_ work: @escaping @Sendable (Node?) -> Void) {
+        // The work is queued while the lock is held, so that it runs before the shutdown that `stop` queues.
         let isAccepted = isStopped.withLockedValue { isStopped in
             if !isStopped {
                 eventLoop.execute { [self] in
@@ -224,6 +231,7 @@ private struct FailureWatch {
     private var hasEnded = false
     private var waiting: [CheckedContinuation<StorageError?, Never>] = []
 
+    /// Keeps a continuation until the disk fails or the node ends, or resumes it at once if that has happened.
     mutating func wait(_ continuation: CheckedContinuation<StorageError?, Never>) {
         if error != nil || hasEnded { return continuation.resume(returning: error) }
         waiting.append(continuation)

@@ -23,7 +23,7 @@ struct ReadPacing {
 
     /// The most publishes in one recent read. This is how far the client runs ahead of the broker's replies.
     private var lead: UInt64 = 0
-    private var lastRead: UInt64 = 0
+    private var lastReadAt: UInt64 = 0
     private var wasPaused = false
 
     /// Records a read and returns whether to pause before the next one. `publishes` counts the publishes in the read,
@@ -31,25 +31,26 @@ struct ReadPacing {
     mutating func shouldPause(afterReading publishes: UInt64?, at now: UInt64) -> Bool {
         guard let publishes else {
             lead = 0
-            lastRead = now
+            lastReadAt = now
             wasPaused = false
             return false
         }
         updateLead(afterReading: publishes, at: now)
         // How many publishes would arrive during a pause, at the current rate.
-        let publishesPerPause = publishes * Self.pauseNanoseconds / max(now - lastRead, 1)
-        lastRead = now
+        let publishesPerPause = publishes * Self.pauseNanoseconds / max(now - lastReadAt, 1)
+        lastReadAt = now
         let isWorthPausing = publishes < Self.fullReadPublishes && publishesPerPause >= Self.minGatheredPublishes
         // Pause only a client that runs far enough ahead of the broker's replies.
         wasPaused = isWorthPausing && Self.leadFactor * publishesPerPause <= lead
         return wasPaused
     }
 
+    /// Lets `lead` decay, and then raises it to the size of this read if that is larger.
     private mutating func updateLead(afterReading publishes: UInt64, at now: UInt64) {
         // Halve the lead once for each half-life that has begun since the last read.
-        let halfLives = now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
+        let halfLives = now / Self.halfLifeNanoseconds - lastReadAt / Self.halfLifeNanoseconds
         lead >>= halfLives
-        // The last pause gathered too few publishes to be worthwhile, so make the next pause less likely.
+        // If the last pause gathered too few publishes, lower the lead by a quarter to make another pause less likely.
         if wasPaused, publishes < Self.minGatheredPublishes { lead -= lead / 4 }
         lead = max(lead, publishes)
     }

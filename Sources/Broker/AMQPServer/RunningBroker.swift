@@ -65,19 +65,19 @@ package final class RunningBroker: Sendable {
         }
     }
 
-    private var listener: AMQPListener? { listeners.first { !$0.isEncrypted } }
+    private var plainListener: AMQPListener? { listeners.first { !$0.isEncrypted } }
 
     /// Where AMQP clients connect, as "HOST:PORT"; nil without a port.
-    package var amqpAddress: String? { listener.map { "\($0.host):\($0.port)" } }
+    package var amqpAddress: String? { plainListener.map { "\($0.host):\($0.port)" } }
     /// Where AMQP clients connect with TLS, as "HOST:PORT"; nil without such a port.
     package var amqpsAddress: String? { listeners.first(where: \.isEncrypted).map { "\($0.host):\($0.port)" } }
     /// The AMQP port; nil without one.
-    package var amqpPort: Int? { listener?.port }
-    /// The node's loop, for embedding.
+    package var amqpPort: Int? { plainListener?.port }
+    /// The node's loop, on which code in this process can open connections without a socket.
     package var loop: any NodeLoop { driver }
 
-    /// The longest tick of the node's loop since the last call with `reset`, in nanoseconds; 0 until the first such
-    /// call. Time in which other programs had the processor does not count.
+    /// Returns the duration of the longest tick in nanoseconds, not counting time in which other programs had the
+    /// processor. `reset` then starts a new measurement. The result is 0 until a measurement has been started.
     package func longestTick(reset: Bool = false) async throws -> UInt64 {
         try await driver.eventLoop.submit { [driver] in
             let longest = driver.meter.longest ?? 0

@@ -9,12 +9,16 @@ struct TickMeter {
     private(set) var longest: UInt64?
     private var tickStart = (at: Instant(nanoseconds: 0), waited: UInt64(0))
 
+    var isMeasuring: Bool { longest != nil }
+
     mutating func start() { longest = 0 }
 
     mutating func tickBegins(at now: Instant) { tickStart = (now, Self.waitedForProcessor) }
 
+    /// Updates `longest` with the tick's duration, less the time that the thread waited for a processor.
     mutating func tickEnds(at now: Instant) {
         let elapsed = now.nanoseconds - tickStart.at.nanoseconds
+        // `max` and `min` keep the subtractions from underflowing, for example if the file could not be read.
         let totalWaited = max(Self.waitedForProcessor, tickStart.waited)
         let waitedDuringTick = min(elapsed, totalWaited - tickStart.waited)
         longest = max(longest ?? 0, elapsed - waitedDuringTick)
@@ -24,6 +28,7 @@ struct TickMeter {
     /// second number in `schedstat` ("Scheduler Statistics"). On other systems it is 0.
     private static var waitedForProcessor: UInt64 {
         guard let text = try? String(contentsOfFile: "/proc/thread-self/schedstat", encoding: .utf8) else { return 0 }
-        return text.split(separator: " ").dropFirst().first.flatMap { UInt64($0) } ?? 0
+        guard let secondField = text.split(separator: " ").dropFirst().first else { return 0 }
+        return UInt64(secondField) ?? 0
     }
 }

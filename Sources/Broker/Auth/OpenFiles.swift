@@ -19,7 +19,7 @@ package enum OpenFiles {
         guard limit.rlim_cur < min(recommendedLimit, systemMaximum) else { return }
         limit.rlim_cur = min(recommendedLimit, systemMaximum)
         // If the system refuses, the old limit stays, and `hasRoom` uses it.
-        _ = setrlimit(kind, &limit)
+        _ = setrlimit(resource, &limit)
     }
 
     /// Whether a new connection with this descriptor can be accepted. The system assigns the lowest free number (POSIX,
@@ -31,7 +31,8 @@ package enum OpenFiles {
 
     /// The process's limit on descriptors, and how many of them connections may take; nil if the system does not say.
     package static var maxCounts: (files: Int, sockets: Int)? {
-        limits.map { (Int(clamping: $0.rlim_cur), Int(clamping: $0.rlim_cur - reserve(of: $0.rlim_cur))) }
+        guard let limit = limits?.rlim_cur else { return nil }
+        return (files: Int(clamping: limit), sockets: Int(clamping: limit - reserve(of: limit)))
     }
 
     /// How many descriptors are open; nil if the system does not list them. O(n).
@@ -44,20 +45,20 @@ package enum OpenFiles {
         return entries - 3
     }
 
-    /// How many descriptors connections must leave free. The reserve covers every node of a cluster in this process,
-    /// but is never more than half of the limit.
+    /// How many descriptors connections must leave free for all nodes in this process: a sixteenth of the limit, at
+    /// least `minReserve`, but never more than half of the limit.
     static func reserve(of limit: rlim_t) -> rlim_t { min(max(minReserve, limit / 16), limit / 2) }
 
     private static let minReserve: rlim_t = 128
 
     private static var limits: rlimit? {
         var limit = rlimit()
-        return getrlimit(kind, &limit) == 0 ? limit : nil
+        return getrlimit(resource, &limit) == 0 ? limit : nil
     }
 
     #if canImport(Glibc)
-        private static let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+        private static let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
     #else
-        private static let kind = RLIMIT_NOFILE
+        private static let resource = RLIMIT_NOFILE
     #endif
 }

@@ -16,7 +16,8 @@ package struct Users: Sendable {
         for (name, password) in passwords.sorted(by: { $0.key < $1.key }) { add(name, password: password) }
     }
 
-    /// Adds a user, or changes its password.
+    /// Adds a user, or changes its password. The user guest with the password guest only sets `hasGuest`, because the
+    /// broker stores that user itself.
     package mutating func add(_ name: String, password: String) {
         fixed.removeAll { $0.name.utf8.elementsEqual(name.utf8) }
         if name == Self.guest { hasGuest = password == Self.guest }

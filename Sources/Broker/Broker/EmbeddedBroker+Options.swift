@@ -37,14 +37,16 @@ extension EmbeddedBroker {
             self.allowsFaults = allowsFaults
         }
 
+        /// Why a broker cannot start with these options, or nil if they are valid.
         var problem: String? {
             guard (1...ClusterOptions.maxNodes).contains(nodes) else {
                 return "nodes must be from 1 to \(ClusterOptions.maxNodes), not \(nodes)"
             }
             let ports = [amqpPort, managementPort, tls?.port].compactMap { $0 }
             // Each further node uses the next port, and the last node's port must not exceed 65,535.
-            if let port = ports.first(where: { !(0...65_536 - nodes).contains($0) }) {
-                return "a port must be from 0 to \(65_536 - nodes), not \(port)"
+            let highestFirstPort = 65_535 - (nodes - 1)
+            if let port = ports.first(where: { !(0...highestFirstPort).contains($0) }) {
+                return "a port must be from 0 to \(highestFirstPort), not \(port)"
             }
             if nodes > 1, amqpPort == nil, tls == nil { return "a cluster needs amqpPort or tls" }
             if nodes == 1, allowsFaults { return "faults need a cluster: set nodes to 3" }

@@ -35,12 +35,12 @@ public struct EmbeddedBroker: Sendable {
             let data = options.dataDirectory.map { DataOptions(path: $0) }
             let node = NodeConfiguration(
                 users: Users(options.users), memoryLimit: options.memoryLimit, seed: .random(in: .min ... .max))
-            return EmbeddedBroker(
-                services: try await RunningServices.start(
-                    ClusterOptions(
-                        nodes: options.nodes, host: options.host, data: data, allowsFaults: options.allowsFaults),
-                    ports: ports, node: node, management: management, trouble: options.onNodeFailure, progress: { _ in }
-                ))
+            let cluster = ClusterOptions(
+                nodes: options.nodes, host: options.host, data: data, allowsFaults: options.allowsFaults)
+            let services = try await RunningServices.start(
+                cluster, ports: ports, node: node, management: management, trouble: options.onNodeFailure,
+                progress: { _ in })
+            return EmbeddedBroker(services: services)
         }
     }
 

@@ -20,6 +20,7 @@ struct APIReply: Sendable {
         Response(status: .init(code: status), headers: headers, body: .init(byteBuffer: ByteBuffer(bytes: body)))
     }
 
+    /// A reply with a value as its JSON body. Throws a 500 error if the value cannot be encoded.
     static func json(_ value: some Encodable, status: Int = 200) throws(APIFailure) -> APIReply {
         do {
             return APIReply(
@@ -70,7 +71,7 @@ struct APIFailure: Error, Hashable {
         }
     }
 
-    /// Removes the name of the reply code, such as "PRECONDITION_FAILED - ", as RabbitMQ does here.
+    /// Removes a leading AMQP reply code, such as "PRECONDITION_FAILED - ", as RabbitMQ's HTTP API does.
     private static func withoutCode(_ reason: String) -> String {
         let parts = reason.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
         let startsWithCode =
@@ -79,13 +80,14 @@ struct APIFailure: Error, Hashable {
         return String(parts[2])
     }
 
+    /// The failure as a JSON reply. A 401 also asks the client for a password.
     var reply: APIReply {
         struct Body: Encodable {
             var error: String
             var reason: String
         }
         var reply = (try? APIReply.json(Body(error: error, reason: reason), status: status)) ?? APIReply(status: status)
-        // The checks of Nagios and Icinga send their password only if the realm has exactly this name.
+        // Nagios and Icinga send their password only if the realm has exactly this name.
         if status == 401 { reply.headers[.wwwAuthenticate] = "Basic realm=\"RabbitMQ Management\"" }
         return reply
     }

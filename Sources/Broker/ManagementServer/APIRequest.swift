@@ -44,8 +44,8 @@ struct APIRequest: Sendable {
         var pairs: [(name: String, value: String)] = []
         for pair in query.split(separator: "&") {
             let nameAndValue = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let value = nameAndValue.count > 1 ? String(nameAndValue[1]).replacingPlus : ""
-            guard let name = String(nameAndValue[0]).percentDecoded, let value = value.percentDecoded else {
+            let encodedValue = nameAndValue.count > 1 ? String(nameAndValue[1]).replacingPlus : ""
+            guard let name = String(nameAndValue[0]).percentDecoded, let value = encodedValue.percentDecoded else {
                 return nil
             }
             pairs.append((name, value))
@@ -120,22 +120,23 @@ extension String {
         guard utf8.contains(UInt8(ascii: "%")) else { return self }
         var bytes: [UInt8] = []
         var rest = Substring(self).utf8
-        func digit() -> Int? { rest.popFirst().flatMap { Character(Unicode.Scalar($0)).hexDigitValue } }
+        func readHexDigit() -> Int? { rest.popFirst().flatMap { Character(Unicode.Scalar($0)).hexDigitValue } }
         while let byte = rest.popFirst() {
             guard byte == UInt8(ascii: "%") else {
                 bytes.append(byte)
                 continue
             }
-            guard let high = digit(), let low = digit() else { return nil }
+            guard let high = readHexDigit(), let low = readHexDigit() else { return nil }
             bytes.append(UInt8(high << 4 | low))
         }
         return String(validating: bytes, as: UTF8.self)
     }
 
+    /// The text with each `+` replaced by a space, as in the encoding of a URL query.
     var replacingPlus: String { String(map { $0 == "+" ? " " : $0 }) }
 
-    /// The text with everything but letters, digits and `-._` percent-encoded, a space as `+`
-    /// (`mochiweb_util:quote_plus`, which RabbitMQ names bindings with).
+    /// The text with everything but letters, digits and `-._` percent-encoded, and a space written as `+`. This matches
+    /// `mochiweb_util:quote_plus`, which RabbitMQ uses for the `properties_key` of a binding.
     var quotedPlus: String {
         var text = ""
         for byte in utf8 {

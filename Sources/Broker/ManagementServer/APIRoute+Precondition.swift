@@ -8,7 +8,7 @@ extension APIRoute {
         /// `administrator`.
         case management
         /// Like `management`, but a user with the tag `monitoring` needs no permission in the vhost.
-        case sight
+        case managementOrMonitoring
         /// The tag `policymaker`, and the same access to the vhost as for `management`.
         case policymaker
         case monitoring
@@ -24,11 +24,13 @@ extension ManagementAPI {
         case .administrator: if !account.has(.administrator) { throw APIFailure.refused("Not administrator user") }
         case .monitoring: if !account.has(.monitoring) { throw APIFailure.refused("Not monitor user") }
         case .policymaker: if !account.has(.policymaker) { throw APIFailure.objectAccessRefused }
-        case .management, .sight: break
+        case .management, .managementOrMonitoring: break
         }
+        // The tags suffice unless the path names a vhost whose contents the user may not see.
         guard let vhost, !account.sees(contentsOf: vhost) else { return }
-        let needsOnlyVisibility = need == .sight || need == .monitoring
+        let needsOnlyVisibility = need == .managementOrMonitoring || need == .monitoring
         if needsOnlyVisibility, account.sees(vhost: vhost) { return }
+        // The request is refused. What remains is to choose the error.
         guard try await has(vhost: vhost) else { throw APIFailure.notFound }
         throw need == .policymaker
             ? APIFailure.objectAccessRefused : .refused("User not authorised to access virtual host")

@@ -11,15 +11,19 @@ struct APIRouter: Sendable {
 
     private let responder: RouterResponder<APIContext>
 
+    /// Registers every method for each path, so that a method without a route gets a reply that lists the allowed
+    /// methods instead of a 404.
     init(_ routes: [APIRoute]) {
         let router = Router(context: APIContext.self)
-        for (path, routes) in Dictionary(grouping: routes, by: \.path) {
+        for (path, routesOfPath) in Dictionary(grouping: routes, by: \.path) {
             for method in Self.methods {
                 // HEAD is answered by the route for GET.
                 let routeMethod = method == .head ? .get : method
-                let route = routes.first { $0.method == routeMethod }
+                let route = routesOfPath.first { $0.method == routeMethod }
                 router.on(RouterPath(path), method: method) { _, context -> Response in
-                    guard let route else { return Self.allowedMethodsReply(routes.map(\.method), for: method).response }
+                    guard let route else {
+                        return Self.allowedMethodsReply(routesOfPath.map(\.method), for: method).response
+                    }
                     let request = Self.requestWithParameters(in: context)
                     return try await context.source.api.answer(request, by: route, for: context.account).response
                 }
@@ -32,12 +36,14 @@ struct APIRouter: Sendable {
     private static func requestWithParameters(in context: APIContext) -> APIRequest {
         var request = context.source.request
         for (name, text) in context.parameters {
-            request.parameters[String(name)] =
-                String(text.trimmingPrefix(Self.nameMark)).replacingPlus.percentDecoded
+            // Undo the mark and the encoding that `routedPath` has added.
+            let encodedValue = String(text.trimmingPrefix(Self.nameMark))
+            request.parameters[String(name)] = encodedValue.replacingPlus.percentDecoded
         }
         return request
     }
 
+    /// Runs the route that matches the request, and returns its response.
     /// - Throws: 404 for an unknown path, and the errors of the route.
     func respond(to request: Request, context: APIContext) async throws -> Response {
         var head = request.head
@@ -54,20 +60,26 @@ struct APIRouter: Sendable {
     /// queue "contents". It also mistakes a name, such as a vhost called "quorum", for the same literal segment of
     /// another route.
     private static func routedPath(_ path: [String], _ method: HTTPRequest.Method) -> String {
-        // The third segment is a name, not a fixed word, if the path's length or the method rules out the fixed route.
-        let thirdSegmentIsName =
-            switch path.dropFirst().prefix(2) {
-            case ["queues", "quorum"]: path.count < 6
-            case ["connections", "username"]: path.count < 4
-            case ["users", "bulk-delete"]: method != .post
-            case ["users", "without-permissions"]: method != .get && method != .head
-            default: false
-            }
+        let isThirdSegmentAmbiguous = thirdSegmentOnlyLooksFixed(in: path, method)
         return path.enumerated().map { index, part in
-            let looksLikeFixedWord = thirdSegmentIsName && index == 2
+            let looksLikeFixedWord = isThirdSegmentAmbiguous && index == 2
             let needsMark = part.isEmpty || looksLikeFixedWord
             return "/" + (needsMark ? nameMark : "") + part.quotedPlus
         }.joined()
+    }
+
+    /// Whether the third segment of a path is the name of a vhost, connection or user, although it is spelt like the
+    /// fixed word of another route. That is so if the path's length or the method rules out that other route.
+    private static func thirdSegmentOnlyLooksFixed(in path: [String], _ method: HTTPRequest.Method) -> Bool {
+        switch path.dropFirst().prefix(2) {
+        // The shortest fixed route, /api/queues/quorum/:vhost/:name/status, has six segments.
+        case ["queues", "quorum"]: path.count < 6
+        // The fixed route, /api/connections/username/:user, has four segments.
+        case ["connections", "username"]: path.count < 4
+        case ["users", "bulk-delete"]: method != .post
+        case ["users", "without-permissions"]: method != .get && method != .head
+        default: false
+        }
     }
 
     /// The reply to OPTIONS, or to a method that the path does not support. Both replies list the supported methods

@@ -17,10 +17,11 @@ final class BasicAuthentication: RouterMiddleware {
 
     private let settings: ManagementSettings
     private let failures = Mutex(FailedLogins())
-    private let begin = ContinuousClock.now
+    private let createdAt = ContinuousClock.now
 
     init(_ settings: ManagementSettings) { self.settings = settings }
 
+    /// Passes the request on with its account in the context, or throws if the login is refused.
     func handle(
         _ request: Request, context: Context, next: (Request, Context) async throws -> Response
     ) async throws -> Response {
@@ -56,6 +57,7 @@ final class BasicAuthentication: RouterMiddleware {
     {
         let account: Account?
         do {
+            // This asks the endpoint, with a fallback for the user who has paused all nodes.
             account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
         } catch {
             throw APIFailure(error)
@@ -63,18 +65,21 @@ final class BasicAuthentication: RouterMiddleware {
         let hash = account.flatMap {
             PasswordHash(base64: $0.user.passwordHash, algorithm: $0.user.hashingAlgorithm ?? "")
         }
+        // The check runs even for an unknown user, so that the time taken does not reveal which users exist.
         return PasswordHash.accepts(hash, password: password) ? account : nil
     }
 
-    /// Reports a refused login, and waits for longer the more often it has failed.
+    /// Reports a refused login and then sleeps, to slow down password guessing. The sleep grows with repeated failures.
     private func reportAndDelayFailure(of name: String, from client: APIClient) async {
-        let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
-        let delay = failures.withLock { $0.recordFailure(of: name, from: client.address, at: now) }
+        let nowMilliseconds = UInt64((ContinuousClock.now - createdAt) / .milliseconds(1))
+        let delay = failures.withLock { $0.recordFailure(of: name, from: client.address, at: nowMilliseconds) }
         settings.loginRefused(name, client.address)
         // The sleep is cancelled only if the client has gone; no answer is needed then.
         try? await Task.sleep(for: .milliseconds(delay))
     }
 
+    /// Parses an `Authorization` header: "Basic " followed by "name:password" in Base64. Returns nil for any other
+    /// form.
     private static func credentials(_ authorization: String) -> (name: String, password: Data)? {
         guard authorization.lowercased().hasPrefix("basic "),
             let decoded = Data(base64Encoded: String(authorization.dropFirst("basic ".count))),

@@ -13,16 +13,19 @@ struct BodyReader: RouterMiddleware {
     let timeout: Duration
     let authentication: BasicAuthentication
 
+    /// Reads the whole body into the context's request and passes the request on. The body's memory stays reserved
+    /// until the reply has been produced.
     func handle(
         _ request: Request, context: Context, next: (Request, Context) async throws -> Response
     ) async throws -> Response {
         var body: [UInt8] = []
         defer { bodies.release(body.count) }
+        // A client that has sent "Expect: 100-continue" waits for this before it sends the body.
         context.source.inviteBody()
         let deadline = ContinuousClock.now + timeout
         do {
             for try await piece in request.body {
-                try makeRoom(for: piece.readableBytes, after: body.count, until: deadline)
+                try reserveMemory(for: piece.readableBytes, after: body.count, until: deadline)
                 body += piece.readableBytesView
             }
         } catch {
@@ -36,7 +39,9 @@ struct BodyReader: RouterMiddleware {
         return try await authentication.handle(request, context: context, next: next)
     }
 
-    private func makeRoom(for count: Int, after bytesRead: Int, until deadline: ContinuousClock.Instant) throws {
+    /// Reserves memory for the next `count` bytes of a body, of which `bytesRead` have arrived so far.
+    /// - Throws: 408 after the deadline, 413 if the body is too large, and 503 if other bodies have used up the memory.
+    private func reserveMemory(for count: Int, after bytesRead: Int, until deadline: ContinuousClock.Instant) throws {
         guard ContinuousClock.now < deadline else {
             throw APIFailure(status: 408, error: "request_timeout", reason: "the body comes too slowly")
         }

@@ -15,10 +15,10 @@ struct BrowserGuard: RouterMiddleware {
     /// `hosts` lists further names to accept for this machine, besides "localhost" and its host name.
     init(hosts: [String], checksOrigin: Bool = true) {
         self.checksOrigin = checksOrigin
-        let fullName = Self.ownName
+        let fullName = Self.machineHostName
         let shortName = String(fullName.prefix { $0 != "." })
         let names = hosts + ["localhost", fullName, shortName]
-        self.hosts = Set(names.compactMap(Self.host))
+        self.hosts = Set(names.compactMap(Self.host(in:)))
     }
 
     func handle(
@@ -41,9 +41,10 @@ struct BrowserGuard: RouterMiddleware {
                 status: 403, error: "not_allowed",
                 reason: "a request with an Origin header needs 'Content-Type: application/json'")
         }
-        // A website can point its own host name at this machine (DNS rebinding). It cannot do that with an IP address.
+        // A website can point its own host name at this machine (DNS rebinding), so accept only known names. An IP
+        // address cannot be misused in that way, and a browser always sends a host.
         guard let authority, let host = Self.host(in: authority) else { return nil }
-        if hosts.contains(host) || Self.isAddress(host) { return nil }
+        if hosts.contains(host) || Self.isIPAddress(host) { return nil }
         // The status for a request to the wrong host (RFC 9110 §15.5.20).
         return APIFailure(
             status: 421, error: "misdirected_request",
@@ -51,12 +52,14 @@ struct BrowserGuard: RouterMiddleware {
                 + "--http-host \(host)")
     }
 
+    /// A `Content-Type` in lower case and without its parameters, such as "; charset=utf-8".
     private static func mediaType(_ contentType: String) -> String {
         let type = contentType.prefix { $0 != ";" }
         return type.filter { !$0.isWhitespace }.lowercased()
     }
 
-    /// The name or the address without a port and without brackets; nil where there is none.
+    /// The host name or IP address in a `Host` header, in lower case and without a port, brackets or a final dot.
+    /// Returns nil if nothing is left.
     private static func host(in authority: String) -> String? {
         var host = Substring(authority.lowercased())
         if host.first == "[" {
@@ -69,12 +72,12 @@ struct BrowserGuard: RouterMiddleware {
         return host.isEmpty ? nil : String(host)
     }
 
-    private static func isAddress(_ host: String) -> Bool {
+    private static func isIPAddress(_ host: String) -> Bool {
         var address = in6_addr()
         return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1
     }
 
-    private static var ownName: String {
+    private static var machineHostName: String {
         var name = [CChar](repeating: 0, count: 256)
         // If the host name is unavailable, fall back to a name that is accepted anyway.
         guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }

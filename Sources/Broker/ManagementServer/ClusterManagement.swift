@@ -26,9 +26,11 @@ package final class ClusterManagement: Sendable {
         }
     }
 
+    /// One element for each port, so a node with both HTTP and HTTPS appears twice.
     private let nodes: [Node]
     private let settings: ManagementSettings
     private let trouble: @Sendable (String) -> Void
+    /// The listener for each element of `nodes`; nil while its port is closed.
     private let listeners: Mutex<[ManagementListener?]>
     private let changesTask = Mutex<Task<Void, Never>?>(nil)
 
@@ -56,7 +58,7 @@ package final class ClusterManagement: Sendable {
             throw error
         }
         let task = Task { [weak management] in
-            for await change in changes { await management?.follow(change.node, isAlive: change.isAlive) }
+            for await change in changes { await management?.updatePorts(ofNode: change.node, isAlive: change.isAlive) }
         }
         management.changesTask.withLock { $0 = task }
         return management
@@ -72,6 +74,7 @@ package final class ClusterManagement: Sendable {
     /// The indices in `nodes` of the plain or the encrypted ports.
     private func portIndices(encrypted: Bool) -> [Int] { nodes.indices.filter { nodes[$0].isEncrypted == encrypted } }
 
+    /// Opens the port at this index of `nodes`, unless it is open already.
     private func open(_ index: Int) async throws {
         guard listeners.withLock({ $0[index] }) == nil else { return }
         let node = nodes[index]
@@ -88,9 +91,12 @@ package final class ClusterManagement: Sendable {
         await listener?.stop()
     }
 
-    private func follow(_ node: Int, isAlive: Bool) async {
-        for ports in [portIndices(encrypted: false), portIndices(encrypted: true)] where ports.indices.contains(node) {
-            await updatePort(ports[node], isAlive: isAlive)
+    /// Opens or closes the HTTP and HTTPS ports of the node with this zero-based index.
+    private func updatePorts(ofNode node: Int, isAlive: Bool) async {
+        for isEncrypted in [false, true] {
+            // This list is in node order. It is empty if the cluster has no ports of this kind.
+            let ports = portIndices(encrypted: isEncrypted)
+            if ports.indices.contains(node) { await updatePort(ports[node], isAlive: isAlive) }
         }
     }
 
@@ -105,8 +111,10 @@ package final class ClusterManagement: Sendable {
 
     /// Closes all ports.
     package func stop() async {
-        changesTask.withLock { $0 }?.cancel()
-        await changesTask.withLock { $0 }?.value
+        // End the task that follows the nodes first, so that it cannot reopen a port.
+        let task = changesTask.withLock { $0 }
+        task?.cancel()
+        await task?.value
         for index in nodes.indices { await close(index) }
     }
 }

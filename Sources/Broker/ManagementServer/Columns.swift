@@ -7,6 +7,7 @@ struct Columns {
 
     /// Whether the whole value is asked for; otherwise `parts` names some of its fields.
     private var isWhole = false
+    /// The requested fields by their names in UTF-8, each with the columns that are requested inside it.
     private var parts: [ArraySlice<UInt8>: Columns] = [:]
 
     private init() {}
@@ -21,8 +22,13 @@ struct Columns {
         }
     }
 
+    /// Adds a column by its path of field names, such as `["message_stats", "publish"]`. An empty path selects the
+    /// whole value.
     private mutating func add(_ path: ArraySlice<Substring>) {
-        guard let name = path.first else { return isWhole = true }
+        guard let name = path.first else {
+            isWhole = true
+            return
+        }
         parts[ArraySlice(name.utf8), default: Columns()].add(path.dropFirst())
     }
 
@@ -36,12 +42,15 @@ struct Columns {
         return page
     }
 
-    /// Writes these fields of an object, or of each item of an array.
+    /// Appends `value` to `text`, keeping only the requested fields of an object, or of each item of an array. Any
+    /// other value, and one that is requested as a whole, is copied unchanged.
     func write(_ value: WrittenJSON, into text: inout [UInt8]) {
         if !isWhole, let items = value.items {
-            text.append(items, in: "[", "]") { write($0, into: &$1) }
+            text.append(items, in: "[", "]") { item, text in write(item, into: &text) }
         } else if !isWhole, let fields = value.fields {
-            let requestedFields = fields.compactMap { field in parts[field.name].map { (field: field, columns: $0) } }
+            let requestedFields = fields.compactMap { field in
+                parts[field.name].map { columns in (field: field, columns: columns) }
+            }
             text.append(requestedFields, in: "{", "}") { part, text in
                 text += "\"".utf8
                 text += part.field.name
@@ -62,19 +71,22 @@ extension APIReply {
         var reply = self
         if let order = RequestedOrder(query), let items = WrittenJSON(bytes: body[...]).items {
             reply.body = []
-            reply.body.append(order.positions(of: items), in: "[", "]") { $1 += items[$0].bytes }
+            let sortedItems = order.positions(of: items).map { items[$0] }
+            reply.body.append(sortedItems, in: "[", "]") { item, text in text += item.bytes }
         }
         if let columns = try Columns(query) {
             let fullReply = WrittenJSON(bytes: reply.body[...])
             reply.body = []
-            (isPage ? columns.ofPage : columns).write(fullReply, into: &reply.body)
+            let replyColumns = isPage ? columns.ofPage : columns
+            replyColumns.write(fullReply, into: &reply.body)
         }
         return reply
     }
 }
 
 extension [UInt8] {
-    /// Appends parts between brackets, with commas between them.
+    /// Appends a JSON array or object: the bracket `start`, the parts with commas between them, and the bracket `end`.
+    /// `write` appends one part.
     fileprivate mutating func append<Part>(
         _ parts: [Part], in start: Unicode.Scalar, _ end: Unicode.Scalar, _ write: (Part, inout [UInt8]) -> Void
     ) {

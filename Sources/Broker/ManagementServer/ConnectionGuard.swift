@@ -31,6 +31,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     init(closed: @escaping (_ address: String, _ reason: String) -> Void = { _, _ in }) { self.closed = closed }
 
+    /// Tracks which requests have begun and whether a body is still arriving. Drops all input while draining.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         wasSilent = false
         if isDraining { return }
@@ -43,6 +44,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
             if !head.isKeepAlive || head.headers.contains(name: "upgrade") {
                 head.headers.replaceOrAdd(name: "connection", value: "close")
             }
+            // An HTTP/1.0 client must not be sent "100 Continue" (RFC 9110 §10.1.1).
             if head.version != .http1_1 { head.headers.remove(name: "expect") }
             return context.fireChannelRead(Self.wrapInboundOut(.head(head)))
         case .body: break
@@ -52,10 +54,12 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
+        // The handlers after this one get no more input, so this one must keep asking for it.
         if isDraining { context.read() }
         context.fireChannelReadComplete()
     }
 
+    /// Reports a client whose first bytes are not an HTTP method, as happens when it speaks TLS to a plain port.
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if error as? HTTPParserError == .invalidMethod, !isDraining {
             closed(APIClient(context.channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
@@ -63,6 +67,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         context.fireErrorCaught(error)
     }
 
+    /// Tracks the end of each answer. If the listener is stopping, closes the connection after the last answer.
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         wasSilent = false
         guard case .end = Self.unwrapOutboundIn(data) else { return context.write(data, promise: promise) }
@@ -73,6 +78,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
         if isStopping, unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
     }
 
+    /// Passes a full close on at once. A close of the output alone starts draining (see `isDraining`), and waits until
+    /// the last answer has been sent.
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         guard mode == .output else { return context.close(mode: mode, promise: promise) }
         isDraining = true
@@ -88,9 +95,11 @@ final class ConnectionGuard: ChannelDuplexHandler {
         lastAnswer.assumeIsolated().whenComplete { _ in context.close(mode: mode, promise: promise) }
     }
 
+    /// Acts on a period of silence, and on the listener's request to stop.
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         switch event {
         case is IdleStateHandler.IdleStateEvent:
+            // If it is the client's turn to send, one period of silence closes the connection. Otherwise it takes two.
             let awaitsClient = unansweredRequests <= 0 || isReadingBody
             if awaitsClient || wasSilent { context.close(promise: nil) }
             wasSilent = true

@@ -8,9 +8,10 @@ final class HTTPListeners: Sendable {
 
     /// All open ports, sorted by node and port number.
     var all: [Listener] {
-        open.withLock { $0 }.sorted { ($0.node ?? "", $0.port ?? 0) < ($1.node ?? "", $1.port ?? 0) }
+        let listeners = open.withLock { $0 }
+        return listeners.sorted { ($0.node ?? "", $0.port ?? 0) < ($1.node ?? "", $1.port ?? 0) }
     }
 
-    func opened(_ listener: Listener) { open.withLock { $0.append(listener) } }
-    func closed(_ listener: Listener) { open.withLock { $0.removeAll { $0 == listener } } }
+    func add(_ listener: Listener) { open.withLock { $0.append(listener) } }
+    func remove(_ listener: Listener) { open.withLock { listeners in listeners.removeAll { $0 == listener } } }
 }

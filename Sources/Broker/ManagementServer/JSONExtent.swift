@@ -5,12 +5,12 @@ struct JSONExtent {
     /// square of its depth.
     static let maxDepth = 40
 
-    /// About how many values there are.
+    /// An estimate of the number of values: one for each comma, array and object.
     private(set) var values = 0
     /// The deepest nesting of arrays and objects.
     private(set) var depth = 0
 
-    /// Measures UTF-8, which need not be valid JSON.
+    /// Measures a text in UTF-8, which need not be valid JSON. Commas and brackets inside strings are not counted.
     init(_ text: some Sequence<UInt8>) {
         var currentDepth = 0
         var isInString = false

@@ -39,26 +39,30 @@ private final class JSONText {
     /// For each open object or array, the character that closes it, and whether it has items.
     @exclusivity(unchecked) private var open: [(end: UInt8, hasItems: Bool)] = []
 
-    /// Begins an object or array, unless the value at this level has begun one already.
+    /// Begins an object or array with the bracket `start`, and remembers the bracket `end` for closing it. Does nothing
+    /// if the value at this level has begun one already, because a value may ask for its container more than once.
     func open(_ start: UInt8, _ end: UInt8, at level: Int) {
         guard open.count == level else { return }
         bytes.append(start)
         open.append((end, false))
     }
 
+    /// Closes the innermost objects and arrays until only `level` of them remain open.
     func close(to level: Int) {
         while open.count > level, let last = open.popLast() { bytes.append(last.end) }
     }
 
-    /// Begins the next item of the object or array at this level.
-    func next(at level: Int) {
+    /// Begins the next item of the innermost object or array at this level: closes whatever the previous item left
+    /// open, and writes a comma if there was a previous item.
+    func beginItem(at level: Int) {
         close(to: level)
         if open[level - 1].hasItems { bytes.append(UInt8(ascii: ",")) }
         open[level - 1].hasItems = true
     }
 
-    func next(_ key: some CodingKey, at level: Int) {
-        next(at: level)
+    /// Begins the next field of an object by writing its key and the colon.
+    func beginField(_ key: some CodingKey, at level: Int) {
+        beginItem(at: level)
         write(key.stringValue)
         bytes.append(UInt8(ascii: ":"))
     }
@@ -73,6 +77,7 @@ private final class JSONText {
         bytes.append(UInt8(ascii: "\""))
     }
 
+    /// Writes the contents of a string, escaping quotes, backslashes and control characters (RFC 8259 §7).
     private func writeEscaped(_ text: UnsafeBufferPointer<UInt8>) {
         for byte in text {
             switch byte {
@@ -93,6 +98,7 @@ private final class JSONText {
     func write(_ value: some FixedWidthInteger) { bytes += String(value).utf8 }
     func writeNull() { bytes += "null".utf8 }
 
+    /// Writes a number; a whole number is written without ".0". Throws for NaN and infinity.
     func write(_ value: Double) throws {
         guard value.isFinite else {
             throw EncodingError.invalidValue(value, .init(codingPath: [], debugDescription: "JSON has no \(value)"))
@@ -100,6 +106,7 @@ private final class JSONText {
         if let integer = Int(exactly: value) { write(integer) } else { bytes += value.description.utf8 }
     }
 
+    /// Writes a value inside `level` open objects and arrays, and closes any that the value itself has opened.
     func write(_ value: some Encodable, at level: Int) throws {
         try value.encode(to: JSONWriter(text: self, level: level))
         close(to: level)
@@ -112,52 +119,52 @@ private struct Fields<Key: CodingKey>: KeyedEncodingContainerProtocol {
     var codingPath: [any CodingKey] { [] }
 
     func encodeNil(forKey key: Key) {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         text.writeNull()
     }
 
     func encode(_ value: Bool, forKey key: Key) {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         text.write(value)
     }
 
     func encode(_ value: String, forKey key: Key) {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         text.write(value)
     }
 
     func encode(_ value: Double, forKey key: Key) throws {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         try text.write(value)
     }
 
     func encode(_ value: Float, forKey key: Key) throws { try encode(Double(value), forKey: key) }
 
     func encode<Value: FixedWidthInteger & Encodable>(_ value: Value, forKey key: Key) {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         text.write(value)
     }
 
     func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         try text.write(value, at: level)
     }
 
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key
     ) -> KeyedEncodingContainer<Nested> {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         return JSONWriter(text: text, level: level).container(keyedBy: type)
     }
 
     func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         return JSONWriter(text: text, level: level).unkeyedContainer()
     }
 
     func superEncoder() -> any Encoder { JSONWriter(text: text, level: level) }
     func superEncoder(forKey key: Key) -> any Encoder {
-        text.next(key, at: level)
+        text.beginField(key, at: level)
         return JSONWriter(text: text, level: level)
     }
 }
@@ -173,55 +180,55 @@ private struct Items: UnkeyedEncodingContainer {
         self.level = level
     }
 
-    private mutating func next() {
-        text.next(at: level)
+    private mutating func beginItem() {
+        text.beginItem(at: level)
         count += 1
     }
 
     mutating func encodeNil() {
-        next()
+        beginItem()
         text.writeNull()
     }
 
     mutating func encode(_ value: Bool) {
-        next()
+        beginItem()
         text.write(value)
     }
 
     mutating func encode(_ value: String) {
-        next()
+        beginItem()
         text.write(value)
     }
 
     mutating func encode(_ value: Double) throws {
-        next()
+        beginItem()
         try text.write(value)
     }
 
     mutating func encode(_ value: Float) throws { try encode(Double(value)) }
 
     mutating func encode<Value: FixedWidthInteger & Encodable>(_ value: Value) {
-        next()
+        beginItem()
         text.write(value)
     }
 
     mutating func encode<Value: Encodable>(_ value: Value) throws {
-        next()
+        beginItem()
         try text.write(value, at: level)
     }
 
     mutating func nestedContainer<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        next()
+        beginItem()
         return JSONWriter(text: text, level: level).container(keyedBy: type)
     }
 
     mutating func nestedUnkeyedContainer() -> any UnkeyedEncodingContainer {
-        next()
+        beginItem()
         return JSONWriter(text: text, level: level).unkeyedContainer()
     }
 
     mutating func superEncoder() -> any Encoder {
-        next()
+        beginItem()
         return JSONWriter(text: text, level: level)
     }
 }

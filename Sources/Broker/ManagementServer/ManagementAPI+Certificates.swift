@@ -33,20 +33,23 @@ extension ManagementAPI {
     /// been reloaded.
     func checkCertificates(_ request: APIRequest) async throws -> APIReply {
         let deadline = try Self.expiryDeadline(of: request)
-        func expiring(_ expiryTimes: [Int]) -> [String] { expiryTimes.filter { Double($0) < deadline }.map(Self.time) }
+        func datesBeforeDeadline(_ expiryTimes: [Int]) -> [String] {
+            expiryTimes.filter { Double($0) < deadline }.map(Self.formattedTime)
+        }
         guard let tls else { return try .json(CertificateCheck(status: "ok")) }
         let expiry = tls.expiry
-        let certificates = expiring(expiry.certificates)
-        let authorities = expiring(expiry.authorities)
-        if certificates.isEmpty, authorities.isEmpty { return try .json(CertificateCheck(status: "ok")) }
+        let certificateEnds = datesBeforeDeadline(expiry.certificates)
+        let authorityEnds = datesBeforeDeadline(expiry.authorities)
+        if certificateEnds.isEmpty, authorityEnds.isEmpty { return try .json(CertificateCheck(status: "ok")) }
         let overview = try await overviewWithListeners()
+        // The same certificate files serve all encrypted ports, so the reply lists each such port of this node.
         let expiringPorts = overview.listeners
             .filter { $0.node == overview.node && ["amqp/ssl", "https"].contains($0.protocol) }
             .map {
                 ExpiringPort(
                     node: $0.node, protocol: $0.protocol, interface: $0.ipAddress, port: $0.port,
                     certfile: tls.options.certificate, cacertfile: tls.options.clients?.authorities,
-                    certificateEnds: certificates, authorityEnds: authorities)
+                    certificateEnds: certificateEnds, authorityEnds: authorityEnds)
             }
         return try .json(
             CertificateCheck(status: "failed", reason: "Certificates expiring", expired: expiringPorts), status: 503)
@@ -65,7 +68,7 @@ extension ManagementAPI {
     }
 
     /// Formats a time in UTC like "2030-01-15 1:29:51". As in RabbitMQ, the hour has no leading zero.
-    private static func time(_ seconds: Int) -> String {
+    private static func formattedTime(_ seconds: Int) -> String {
         Date(timeIntervalSince1970: Double(seconds)).formatted(
             .iso8601.dateTimeSeparator(.space).year().month().day()
                 .time(includingFractionalSeconds: false)

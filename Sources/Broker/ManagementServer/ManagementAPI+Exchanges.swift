@@ -40,6 +40,7 @@ extension ManagementAPI {
         }
     }
 
+    /// Declares an exchange. Replies with 201 if it is new, and with 204 if it existed already.
     func declareExchange(_ request: APIRequest) async throws -> APIReply {
         let id = try exchangeID(request)
         let body = try request.json(ExchangeBody.self)
@@ -49,12 +50,14 @@ extension ManagementAPI {
             autoDelete: body.autoDelete?.value ?? false, internal: body.internal?.value ?? false,
             arguments: body.arguments?.value ?? [:])
         if id.name.isReserved { return try await redeclare(builtIn: id, settings) }
+        // The endpoint cannot look up a single exchange, but asking for its bindings fails if it does not exist.
         let alreadyExists = try await exists { try await endpoint.bindings(.fromExchange(id)) }
         try await endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
         return alreadyExists ? .done : .created
     }
 
-    /// A built-in exchange, such as "amq.topic", may be redeclared with the same settings.
+    /// Answers the declaration of an exchange with a reserved name, without changing anything. It succeeds only for an
+    /// existing built-in exchange, such as "amq.topic", with the same settings, and never for the default exchange.
     private func redeclare(builtIn id: ObjectID, _ settings: ExchangeSettings) async throws -> APIReply {
         let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
         guard !id.name.isEmpty, let existing = exchanges.first(where: { $0.name.exact == id.name.exact }) else {
@@ -69,6 +72,7 @@ extension ManagementAPI {
         return .done
     }
 
+    /// Deletes an exchange. A built-in exchange cannot be deleted.
     func deleteExchange(_ request: APIRequest) async throws -> APIReply {
         let id = try exchangeID(request)
         if id.name.isReserved {
@@ -106,11 +110,13 @@ extension ManagementAPI {
         var routed: Bool
     }
 
+    /// Publishes the message in the body to an exchange, and replies whether it was routed to any queue.
     func publish(_ request: APIRequest) async throws -> APIReply {
         let id = try exchangeID(request)
         let body = try request.json(MessageBody.self)
         let payload = try decodePayload(of: body)
         var properties = body.properties.value
+        // PHP and Erlang clients write an empty object as `[]`.
         if properties["headers"] == [] { properties["headers"] = [:] }
         let message = OutgoingMessage(routingKey: body.routingKey, payload: payload, properties: properties)
         var routed = false
@@ -144,6 +150,7 @@ extension ManagementAPI {
         try .json(try await endpoint.bindings(.all(vhost: try await requestedVhost(request))).listed)
     }
 
+    /// Lists the bindings between the source exchange and the destination that the path names.
     func bindingsBetween(_ request: APIRequest) async throws -> APIReply { try .json(try await findBindings(request)) }
 
     func binding(_ request: APIRequest) async throws -> APIReply { try .json(try await findBinding(request)) }
@@ -163,6 +170,8 @@ extension ManagementAPI {
         }
     }
 
+    /// Creates a binding, and replies with its location. The default exchange may be neither its source nor its
+    /// destination.
     func bind(_ request: APIRequest) async throws -> APIReply {
         let source = try request.parameter("source")
         let destination = try self.destination(request)
@@ -177,18 +186,21 @@ extension ManagementAPI {
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
         // The location is relative to the request's path. Terraform's provider reads the `properties_key` from it.
-        let location = [binding.destination, binding.withPropertiesKey.propertiesKey ?? "~"]
-            .map { $0.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~") }
+        let location = [binding.destination, binding.withPropertiesKey.propertiesKey ?? "~"].map(Self.pathSegment)
         return APIReply(status: 201, headers: [.location: location.joined(separator: "/")])
     }
 
-    /// The destination that the path names: "q" is a queue, "e" an exchange.
+    /// Percent-encodes a text for the path of a URL. Unlike `quotedPlus`, it writes a space as "%20" and keeps "~".
+    private static func pathSegment(_ text: String) -> String {
+        text.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~")
+    }
+
+    /// The destination of the binding that the path names. Its ":kind" must be "q" for a queue or "e" for an exchange.
     private func destination(_ request: APIRequest) throws -> (id: ObjectID, isQueue: Bool) {
         let kind = try request.parameter("kind")
         guard ["q", "e"].contains(kind) else { throw APIFailure.notFound }
-        return (
-            ObjectID(vhost: try request.parameter("vhost"), name: try request.parameter("destination")), kind == "q"
-        )
+        let id = ObjectID(vhost: try request.parameter("vhost"), name: try request.parameter("destination"))
+        return (id: id, isQueue: kind == "q")
     }
 
     /// The bindings between the source and the destination that the path names. If either does not exist, the list is
@@ -198,6 +210,7 @@ extension ManagementAPI {
         var source = try request.parameter("source")
         if source == "amq.default" { source = "" }
         var bindings: [BindingInfo] = []
+        // `exists` swallows "not found", which leaves the list empty.
         _ = try await exists { bindings = try await endpoint.bindings(isQueue ? .toQueue(id) : .toExchange(id)) }
         return bindings.filter { $0.source.exact == source.exact }.listed
     }
@@ -205,14 +218,16 @@ extension ManagementAPI {
     /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode
     /// it once more or not at all: "a.%252A", "a.%2A" and "a.*" name the same binding.
     private func findBinding(_ request: APIRequest) async throws -> BindingInfo {
-        // Compare bytes. Swift treats canonically equivalent strings as equal, but they name different bindings.
+        // A key is the routing key, "~" and a hash of the arguments; each part is decoded on its own. The parts are
+        // compared as bytes, because Swift treats canonically equivalent strings as equal although they name different
+        // bindings.
         func decoded(_ key: String) -> [[UInt8]?] {
             key.split(separator: "~", omittingEmptySubsequences: false).map { part in
                 String(part).replacingPlus.percentDecoded.map { Array($0.utf8) }
             }
         }
-        let key = decoded(try request.parameter("key"))
-        return try await findBindings(request).first { $0.propertiesKey.map(decoded) == key }.orNotFound()
+        let requestedKey = decoded(try request.parameter("key"))
+        return try await findBindings(request).first { $0.propertiesKey.map(decoded) == requestedKey }.orNotFound()
     }
 }
 
@@ -237,8 +252,9 @@ extension [BindingInfo] {
 }
 
 extension BindingInfo {
-    /// The binding with its `properties_key`, which identifies it among the bindings between the same ends: its routing
-    /// key, followed by a hash of its arguments if there are any.
+    /// The binding with its `properties_key`, which identifies it among the bindings between the same ends. The key is
+    /// the encoded routing key, followed by "~" and a hash of the arguments if there are any. With neither a routing
+    /// key nor arguments, it is "~".
     var withPropertiesKey: BindingInfo {
         var named = self
         if arguments.isEmpty {

@@ -61,6 +61,7 @@ extension ManagementAPI {
         "http1": "http", "http1.1": "http", "http_api": "http", "management": "http",
     ]
 
+    /// The node's open AMQP and HTTP ports, including those that the user's tags would hide.
     private func listeners(of thisNode: NodeCondition) async throws -> [Listener] {
         try await unrestricted.overviewWithListeners().listeners.filter { $0.node == thisNode.name }
     }
@@ -87,17 +88,17 @@ extension ManagementAPI {
         try await check { $0.isAtConnectionLimit ? .atConnectionLimit : .ok() }
     }
 
+    /// Passes if the node is serving, has an open AMQP port, and is below its connection limit.
     func checkReadyForClients(_ request: APIRequest) async throws -> APIReply {
         try await check { thisNode in
             guard thisNode.isServing else { return .notServing }
-            guard try await listeners(of: thisNode).contains(where: { ["amqp", "amqp/ssl"].contains($0.protocol) })
-            else {
-                return .failed("no active listeners for AMQP/AMQPS")
-            }
+            let hasAMQPPort = try await listeners(of: thisNode).contains { ["amqp", "amqp/ssl"].contains($0.protocol) }
+            guard hasAMQPPort else { return .failed("no active listeners for AMQP/AMQPS") }
             return thisNode.isAtConnectionLimit ? .atConnectionLimit : .ok()
         }
     }
 
+    /// Passes if every node of the cluster is running and is not partitioned from this node.
     func checkClusterSize(_ request: APIRequest) async throws -> APIReply {
         try await check { thisNode in
             let nodes = try await endpoint.nodes()
@@ -158,10 +159,10 @@ extension ManagementAPI {
             let nodes = try await endpoint.nodes()
             guard nodes.count > 1 else { return .ok(["reason": "single node cluster"]) }
             let runningNodes = nodes.filter { $0.running == true }.map(\.name)
-            let queues = try await unrestricted.allQueues(vhost: nil).filter {
+            let queuesAtRisk = try await unrestricted.allQueues(vhost: nil).filter {
                 isAtRisk($0, thisNode.name, runningNodes)
             }
-            return .queues(queues, reason, for: account)
+            return .failedIfAny(queuesAtRisk, reason, for: account)
         }
     }
 
@@ -172,18 +173,19 @@ extension ManagementAPI {
         return try await check { _ in
             let queues = try await unrestricted.allQueues(vhost: try await requestedVhost(request))
             let leaderlessQueues = queues.filter { queue in
+                // A queue without members is not a quorum queue.
                 guard let members = queue.members, let online = queue.online else { return false }
                 let isLeaderOnline = online.contains { $0 == queue.leader }
                 let hasMajority = online.count > members.count / 2
                 return !isLeaderOnline || !hasMajority
             }
-            return .queues(
-                try pattern?.filter(leaderlessQueues, name: \.name) ?? leaderlessQueues,
-                "Detected quorum queues without an elected leader", for: account)
+            let matchingQueues = try pattern?.filter(leaderlessQueues, name: \.name) ?? leaderlessQueues
+            return .failedIfAny(matchingQueues, "Detected quorum queues without an elected leader", for: account)
         }
     }
 
-    /// Runs a health check. The check also fails if the node does not answer, or refuses one of the check's requests.
+    /// Runs a health check on the answering node, and replies with 200 if it passes or 503 if it fails. The check also
+    /// fails if the node does not answer, or refuses one of the check's requests.
     private func check(_ judge: (_ thisNode: NodeCondition) async throws -> Verdict) async throws -> APIReply {
         let verdict: Verdict
         do {
@@ -206,11 +208,11 @@ private struct Verdict {
     static let atConnectionLimit = failed("node connection limit is reached")
 
     static func ok(_ details: [String: JSONValue] = [:]) -> Verdict {
-        Verdict(fields: details.merging(["status": "ok"]) { $1 })
+        Verdict(fields: details.merging(["status": "ok"]) { _, new in new })
     }
 
     static func failed(_ reason: String, _ details: [String: JSONValue] = [:]) -> Verdict {
-        Verdict(fields: details.merging(["status": "failed", "reason": .string(reason)]) { $1 })
+        Verdict(fields: details.merging(["status": "failed", "reason": .string(reason)]) { _, new in new })
     }
 
     /// Returns a failed verdict if any of the nodes has an alarm, and a passing one otherwise.
@@ -224,7 +226,7 @@ private struct Verdict {
     }
 
     /// Fails unless `queues` is empty. It names only the queues in virtual hosts that the user can see.
-    static func queues(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
+    static func failedIfAny(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
         let visibleQueues = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [
                 "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),

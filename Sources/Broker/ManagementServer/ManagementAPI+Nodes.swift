@@ -28,19 +28,22 @@ extension ManagementAPI {
     /// Returns the node with this name, or throws 404. Nagios checks can only ask for "rabbit@HOST", so that name is an
     /// alias for the answering node if HOST is its host.
     func node(named name: String) async throws -> NodeInfo {
-        let isAlias = name == "rabbit" + endpoint.address.drop { $0 != "@" }
+        let atSignAndHost = endpoint.address.drop { $0 != "@" }
+        let isAlias = name == "rabbit" + atSignAndHost
         return try await endpoint.nodes().first { node in
             let matchesAlias = isAlias && node.name == endpoint.address
             return node.name == name || matchesAlias
         }.orNotFound()
     }
 
-    /// The endpoint's own node. Throws 404 if it is in another process.
+    /// The endpoint as the node that answers the request, for health checks and metrics. Throws 404 if the endpoint is
+    /// not a node of this process.
     func ownNode() throws(APIFailure) -> any NodeInspecting { try (endpoint as? any NodeInspecting).orNotFound() }
 
     /// Adds the process's statistics, such as its open files, to each running node. They are the same for all nodes,
     /// because the nodes of a cluster share one process.
     func addingProcessStatistics(to nodes: [NodeInfo]) -> [NodeInfo] {
+        // This process's statistics say nothing about nodes that run elsewhere.
         guard endpoint is any NodeInspecting else { return nodes }
         let openFileCount = OpenFiles.count
         let limits = OpenFiles.maxCounts
@@ -100,6 +103,8 @@ private struct ServedNode: Encodable {
         case plugins = "enabled_plugins"
     }
 
+    /// Encodes the node. A running node also gets the fields that `rabbitmqadmin` 2 requires, with defaults where
+    /// Warren has no value.
     func encode(to encoder: any Encoder) throws {
         guard node.running == true else { return try node.encode(to: encoder) }
         var node = node

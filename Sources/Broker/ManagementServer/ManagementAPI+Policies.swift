@@ -12,6 +12,7 @@ extension ManagementAPI {
         try .json(try await findPolicy(try request.object()).orNotFound())
     }
 
+    /// Creates or replaces a policy. Replies with 201 if it is new, and otherwise with 204.
     func setPolicy(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let body = try request.json([String: JSONValue].self)
@@ -35,6 +36,7 @@ extension ManagementAPI {
         return .done
     }
 
+    /// The policy with this vhost and name; nil if the policy or the vhost does not exist.
     private func findPolicy(_ id: ObjectID) async throws -> PolicyInfo? {
         guard try await endpoint.vhosts().contains(where: { $0.name.exact == id.vhost.exact }) else { return nil }
         return try await endpoint.policies(vhost: id.vhost).first { $0.name.exact == id.name.exact }
@@ -57,6 +59,8 @@ extension ManagementAPI {
             definition: definition)
     }
 
+    /// Throws a 400 error, in RabbitMQ's words, that lists each of the pattern, target and priority that has the wrong
+    /// type.
     private func checkFieldTypes(ofPolicy body: [String: JSONValue]) throws {
         var problems: [String] = []
         if let pattern = body["pattern"], pattern.stringValue == nil {

@@ -8,12 +8,18 @@ internal import WarrenManagementModel
 
 /// `/api/queues`.
 extension ManagementAPI {
+    /// Lists the queues of one vhost or of all, sorted, filtered and paged as the query asks.
     func queues(_ request: APIRequest) async throws -> APIReply {
         let vhost = try await requestedVhost(request)
         let isDescending = request.query["sort_reverse"] == "true"
-        // The field is nil if the endpoint cannot produce the requested order.
-        let defaultField: QueueSortField? = isDescending ? nil : .vhost
-        let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? defaultField
+        // The field is nil if the endpoint cannot produce the requested order: it knows only some fields, and it cannot
+        // reverse the default order.
+        let field: QueueSortField?
+        if let fieldName = request.query["sort"] {
+            field = QueueSortField(rawValue: fieldName)
+        } else {
+            field = isDescending ? nil : .vhost
+        }
         // For a paged request that sorts by a common field, the endpoint sorts and describes only the queues on the
         // page. Any other request needs the whole list.
         guard let paging = try Paging(request.query), let field else {
@@ -22,6 +28,7 @@ extension ManagementAPI {
         var pageRequest = QueuePageRequest(
             page: paging.page, pageSize: paging.size, sort: field, descending: isDescending, nameFilter: paging.name,
             usesRegex: paging.usesRegex, vhost: vhost, withStatistics: request.query["disable_stats"] != "true")
+        // As in RabbitMQ, a regular expression matches the bytes of a name, not its characters.
         pageRequest.matchesBytes = true
         return try paging.reply(try await endpoint.queues(pageRequest))
     }
@@ -48,6 +55,7 @@ extension ManagementAPI {
         }
     }
 
+    /// Declares a queue. Replies with 201 if it is new, and with 204 if it existed already.
     func declareQueue(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let body = try request.json(QueueBody.self)
@@ -84,6 +92,7 @@ extension ManagementAPI {
         var action: String
     }
 
+    /// Starts or cancels the synchronisation of a classic queue's mirrors, as the body's `action` says.
     func actOnQueue(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let mirrors = try (endpoint as? any MirrorSynchronising).orNotFound()
@@ -95,7 +104,7 @@ extension ManagementAPI {
         return .done
     }
 
-    /// Whether `lookUp` finds its object.
+    /// Runs `lookUp`, and returns false if it throws `EndpointError.notFound`. Any other error is rethrown.
     func exists(_ lookUp: () async throws -> some Any) async throws -> Bool {
         do {
             _ = try await lookUp()
@@ -130,6 +139,8 @@ extension ManagementAPI {
             case payloadEncoding = "payload_encoding"
         }
 
+        /// If `asText` is true, a payload that is valid UTF-8 is written as a string. Any other payload is written in
+        /// Base64.
         init(_ message: FetchedMessage, asText: Bool) {
             payloadBytes = message.payloadBytes
             redelivered = message.redelivered
@@ -149,6 +160,7 @@ extension ManagementAPI {
         }
     }
 
+    /// Fetches up to `count` messages from a queue. The body's `ackmode` says whether they are requeued or removed.
     func getMessages(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let body = try request.json(GetBody.self)
@@ -162,6 +174,7 @@ extension ManagementAPI {
                 vhost: id.vhost, queue: id.name, count: body.count.value, mode: body.ackmode,
                 truncate: body.truncate?.value)
         } catch {
+            // Report a missing permission in the words of the AMQP channel error.
             guard case .forbidden(let queue, _) = error else { throw error }
             throw APIFailure.refused("ACCESS_REFUSED - access to \(queue) refused for user '\(request.user)'")
         }

@@ -8,37 +8,37 @@ extension ManagementAPI {
 
     func replicas(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
-        return try .json(try await clusterEndpoint().replicas(vhost: id.vhost, queue: id.name))
+        return try .json(try await replicaEndpoint().replicas(vhost: id.vhost, queue: id.name))
     }
 
     func addReplica(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
-        try await clusterEndpoint().addReplica(
+        try await replicaEndpoint().addReplica(
             vhost: id.vhost, queue: id.name, node: try request.json(ReplicaBody.self).node)
         return .done
     }
 
     func removeReplica(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
-        try await clusterEndpoint().removeReplica(
+        try await replicaEndpoint().removeReplica(
             vhost: id.vhost, queue: id.name, node: try request.json(ReplicaBody.self).node)
         return .done
     }
 
     func transferLeader(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
-        try await clusterEndpoint().transferLeader(
+        try await replicaEndpoint().transferLeader(
             vhost: id.vhost, queue: id.name, to: try request.json(ReplicaBody.self).node)
         return .done
     }
 
     func rebalanceLeaders(_ request: APIRequest) async throws -> APIReply {
-        try await clusterEndpoint().rebalanceLeaders()
+        try await replicaEndpoint().rebalanceLeaders()
         return .done
     }
 
-    /// The endpoint, if it is a cluster. Throws 404 if it is a single node.
-    private func clusterEndpoint() throws(APIFailure) -> any ReplicaInspecting {
+    /// The endpoint as one that manages the replicas of quorum queues. Throws 404 if it cannot do that.
+    private func replicaEndpoint() throws(APIFailure) -> any ReplicaInspecting {
         try (endpoint as? any ReplicaInspecting).orNotFound()
     }
 }

@@ -4,15 +4,17 @@ internal import WarrenManagementModel
 extension ManagementAPI {
     /// Whether a setting exists. Throws `EndpointError.notFound` if its vhost does not exist.
     func has(_ id: Setting.ID) async throws -> Bool {
-        try await endpoint.settings([id.kind], vhost: id.kind.isOfVhost ? id.vhost : nil, name: id.name)
-            .contains { id.detail == nil || $0.id.detail == id.detail }
+        let vhost: String? = id.kind.isOfVhost ? id.vhost : nil
+        let candidates = try await endpoint.settings([id.kind], vhost: vhost, name: id.name)
+        // The detail is the name of a limit or the exchange of a topic permission. Nil matches any of them.
+        return candidates.contains { id.detail == nil || $0.id.detail == id.detail }
     }
 
     /// Stores a setting. Replies with 201 if no setting of that kind and name existed before, and otherwise with 204.
     func set(_ setting: Setting) async throws -> APIReply {
-        var id = setting.id
-        id.detail = nil
-        let alreadyExists = try await has(id)
+        var idWithoutDetail = setting.id
+        idWithoutDetail.detail = nil
+        let alreadyExists = try await has(idWithoutDetail)
         try await endpoint.set([setting])
         return alreadyExists ? .done : .created
     }
@@ -52,38 +54,44 @@ extension ManagementAPI {
     // MARK: Limits
 
     func vhostLimits(_ request: APIRequest) async throws -> APIReply {
-        try reply(with: try await settings(.vhostLimit, of: request).vhostLimits, of: "vhost")
+        try reply(with: try await settings(.vhostLimit, of: request).vhostLimits, ownerKey: "vhost")
     }
 
     func userLimits(_ request: APIRequest) async throws -> APIReply {
-        try reply(with: try await settings(.userLimit, of: request).userLimits, of: "user")
+        try reply(with: try await settings(.userLimit, of: request).userLimits, ownerKey: "user")
     }
 
-    private func reply(with limits: [LimitInfo], of owner: String) throws -> APIReply {
-        try .json(
-            limits.byOwner.map { [owner: .string($0.owner), "value": .object($0.limits.mapValues(JSONValue.integer))] }
-                as [[String: JSONValue]])
+    /// Lists limits grouped by their owner, like `[{"vhost": "/", "value": {"max-queues": 10}}]`. `ownerKey` is "vhost"
+    /// or "user".
+    private func reply(with limits: [LimitInfo], ownerKey: String) throws -> APIReply {
+        let entries = limits.byOwner.map { group -> [String: JSONValue] in
+            [ownerKey: .string(group.owner), "value": .object(group.limits.mapValues(JSONValue.integer))]
+        }
+        return try .json(entries)
     }
 
+    /// Sets one limit of the vhost or the user that the path names.
     func setLimit(_ request: APIRequest) async throws -> APIReply {
         let name = try request.parameter("name")
-        let value = try request.fields(["value"])[0]
-        // The path names either a vhost or a user as the limit's owner.
+        let value = try request.field("value")
         let vhost = request.parameters["vhost"]
+        let isUserLimit = vhost == nil
         guard let number = value.integerValue else {
             let problem = LimitInfo.noNumber(name, value)
-            throw vhost == nil ? EndpointError.refused(name, reason: problem) : .invalid(name, problem)
+            // Only the error for a vhost's limit begins with "Validation failed".
+            throw isUserLimit ? EndpointError.refused(name, reason: problem) : .invalid(name, problem)
         }
         let limit = LimitInfo(owner: try vhost ?? request.parameter("user"), name: name, value: number)
-        try await endpoint.set([vhost == nil ? .userLimit(limit) : .vhostLimit(limit)])
+        try await endpoint.set([isUserLimit ? .userLimit(limit) : .vhostLimit(limit)])
         return .done
     }
 
+    /// Removes one limit of the vhost or the user that the path names. Succeeds even if the limit is not set.
     func clearLimit(_ request: APIRequest) async throws -> APIReply {
         let kind: Setting.Kind = request.parameters["vhost"] == nil ? .userLimit : .vhostLimit
-        let name = try request.parameter("name")
+        let limitName = try request.parameter("name")
         let limitIDs = try await settings(kind, of: request).map(\.id)
-        try await endpoint.clear(limitIDs.filter { $0.detail.exact == name.exact })
+        try await endpoint.clear(limitIDs.filter { $0.detail.exact == limitName.exact })
         return .done
     }
 
@@ -100,7 +108,7 @@ extension ManagementAPI {
 
     func setGlobalParameter(_ request: APIRequest) async throws -> APIReply {
         try await set(
-            .globalParameter(GlobalParameter(name: request.parameter("name"), value: request.fields(["value"])[0])))
+            .globalParameter(GlobalParameter(name: request.parameter("name"), value: request.field("value"))))
     }
 
     func clearGlobalParameter(_ request: APIRequest) async throws -> APIReply {
@@ -112,14 +120,15 @@ extension ManagementAPI {
     }
 
     func setClusterName(_ request: APIRequest) async throws -> APIReply {
-        let name = try request.fields(["name"])[0]
+        let name = try request.field("name")
         try await endpoint.set([.globalParameter(GlobalParameter(name: GlobalParameter.clusterName, value: name))])
         return .done
     }
 
     // MARK: Parameters
 
-    /// The runtime parameters that match the path's component, vhost and name, as far as the path has them.
+    /// The runtime parameters that match the path's component, vhost and name, as far as the path has them. Warren's
+    /// only runtime parameters are vhost limits and operator policies.
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
         let component = request.parameters["component"]
         let name = request.parameters["name"]
@@ -138,11 +147,13 @@ extension ManagementAPI {
         try .json(try await findParameters(request).first.orNotFound())
     }
 
+    /// Creates or replaces a runtime parameter. One parameter can stand for several settings, such as all limits of a
+    /// vhost, so the settings that its new value no longer has are removed.
     func setParameter(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let parameter = try ParameterInfo(
             vhost: id.vhost, component: request.parameter("component"), name: id.name,
-            value: request.fields(["value"])[0])
+            value: request.field("value"))
         guard try await has(vhost: id.vhost) else { throw APIFailure.noVhost }
         let previousIDs = try await findParameters(request).first?.settings(in: id.vhost).map(\.id)
         do throws(EndpointError) {
@@ -191,6 +202,7 @@ extension ManagementAPI {
     /// binding each.
     private static let maxDefinitionValues = 2_000_000
 
+    /// Exports the definitions of the vhost that the path names, or of the whole broker.
     func definitions(_ request: APIRequest) async throws -> APIReply {
         let vhost = request.parameters["vhost"]
         if let vhost, try await !has(vhost: vhost) { throw APIFailure.bad("vhost_not_found") }
@@ -199,6 +211,7 @@ extension ManagementAPI {
         return try .json(definitions)
     }
 
+    /// Imports definitions into the vhost that the path names, or into the whole broker.
     func addDefinitions(_ request: APIRequest) async throws -> APIReply {
         let vhost = request.parameters["vhost"]
         if let vhost, try await !has(vhost: vhost) { throw APIFailure.noVhost }

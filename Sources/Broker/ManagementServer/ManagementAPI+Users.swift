@@ -55,7 +55,8 @@ extension ManagementAPI {
         }
     }
 
-    /// If the body has neither a password nor a hash, the user's password is cleared, as in RabbitMQ.
+    /// Creates or replaces a user. If the body has neither a password nor a hash, the user's password is cleared, as in
+    /// RabbitMQ.
     func setUser(_ request: APIRequest) async throws -> APIReply {
         let name = try request.parameter("user")
         let body = try request.json(UserBody.self)
@@ -69,7 +70,9 @@ extension ManagementAPI {
         return existing == nil ? .created : .done
     }
 
-    /// Removes the placeholder if a new password is given, and otherwise replaces it with the stored hash.
+    /// Called for a user whose hash is the placeholder `hiddenHash`. Removes the placeholder if a new password is
+    /// given, and otherwise replaces it with the stored hash. Throws 400 if there is no existing user to take the hash
+    /// from.
     private func replaceHiddenHash(of user: inout UserInfo, existing: UserInfo?) throws {
         if user.password != nil {
             user.passwordHash = ""
@@ -114,14 +117,16 @@ extension ManagementAPI {
     }
 
     func setPermission(_ request: APIRequest) async throws -> APIReply {
-        let id = try self.id(.permission, request)
+        let id = try permissionID(.permission, request)
         let texts = try request.texts("configure", "write", "read")
-        return try await grant(
-            .permission(
-                PermissionInfo(user: id.name, vhost: id.vhost, configure: texts[0], write: texts[1], read: texts[2])))
+        let permission = PermissionInfo(
+            user: id.name, vhost: id.vhost, configure: texts[0], write: texts[1], read: texts[2])
+        return try await grant(.permission(permission))
     }
 
-    func clearPermission(_ request: APIRequest) async throws -> APIReply { try await clear(id(.permission, request)) }
+    func clearPermission(_ request: APIRequest) async throws -> APIReply {
+        try await clear(permissionID(.permission, request))
+    }
 
     func topicPermissions(_ request: APIRequest) async throws -> APIReply {
         try .json(try await settings(.topicPermission, of: request).topicPermissions)
@@ -137,24 +142,26 @@ extension ManagementAPI {
     }
 
     func setTopicPermission(_ request: APIRequest) async throws -> APIReply {
-        let id = try self.id(.topicPermission, request)
+        let id = try permissionID(.topicPermission, request)
         let texts = try request.texts("exchange", "write", "read")
-        return try await grant(
-            .topicPermission(
-                TopicPermissionInfo(user: id.name, vhost: id.vhost, exchange: texts[0], write: texts[1], read: texts[2])
-            ))
+        let permission = TopicPermissionInfo(
+            user: id.name, vhost: id.vhost, exchange: texts[0], write: texts[1], read: texts[2])
+        return try await grant(.topicPermission(permission))
     }
 
     func clearTopicPermission(_ request: APIRequest) async throws -> APIReply {
-        try await clear(id(.topicPermission, request))
+        try await clear(permissionID(.topicPermission, request))
     }
 
-    private func id(_ kind: Setting.Kind, _ request: APIRequest) throws -> Setting.ID {
+    /// Identifies the permission or topic permission that the path names. The ID's `name` is the user, and its `detail`
+    /// is the exchange, if the path has one.
+    private func permissionID(_ kind: Setting.Kind, _ request: APIRequest) throws -> Setting.ID {
         try Setting.ID(
             kind, vhost: request.parameter("vhost"), name: request.parameter("user"),
             detail: request.parameters["exchange"])
     }
 
+    /// Stores a permission or a topic permission. A missing user or vhost is reported as 400, not 404, as in RabbitMQ.
     private func grant(_ setting: Setting) async throws -> APIReply {
         do {
             return try await set(setting)
@@ -175,6 +182,9 @@ extension APIRequest {
         }
         return names.compactMap { body[$0] }
     }
+
+    /// Returns one required field of the body. Throws a 400 if it is missing.
+    func field(_ name: String) throws(APIFailure) -> JSONValue { try fields([name])[0] }
 
     /// Like `fields(_:)`, for fields that must be strings.
     func texts(_ names: String...) throws(APIFailure) -> [String] {

@@ -9,6 +9,7 @@ extension ManagementAPI {
         return try .json(try await recorder().timeline(seconds: seconds))
     }
 
+    /// Chooses the queues whose confirms the timeline records.
     func watch(_ request: APIRequest) async throws -> APIReply {
         try await recorder().watch(try request.json([QueueID].self))
         return .done
@@ -21,6 +22,7 @@ extension ManagementAPI {
     func injectFault(_ request: APIRequest) async throws -> APIReply {
         let faults = try await injector(for: request)
         let fault = try request.json(Fault.self)
+        // If this fault pauses the last running node, this user must still be able to log in and resume it.
         lastInjector.remember(account)
         do throws(EndpointError) {
             try await faults.inject(fault)
@@ -32,6 +34,8 @@ extension ManagementAPI {
         return .done
     }
 
+    /// The endpoint as one that injects faults. Throws 403 for a client on another machine, and 404 unless the broker
+    /// is a cluster that allows faults.
     private func injector(for request: APIRequest) async throws -> any FaultInjecting {
         guard request.client.isOnThisMachine else {
             throw APIFailure(
@@ -46,6 +50,7 @@ extension ManagementAPI {
         return faults
     }
 
+    /// The endpoint as one that records a timeline. Throws 404 unless the broker is a cluster.
     private func recorder() async throws -> any TimelineRecording {
         guard let recorder = endpoint as? any TimelineRecording, try await endpoint.capabilities().recordsTimeline
         else {

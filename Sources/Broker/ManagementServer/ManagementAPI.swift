@@ -29,6 +29,8 @@ struct ManagementAPI: Sendable {
         httpListeners = settings.listeners
     }
 
+    /// The middleware that each request passes, in this order, before it reaches its route. A metrics port checks no
+    /// password and reads no body.
     @MiddlewareFixedTypeBuilder<Request, Response, APIContext>
     private static func guards(
         _ settings: ManagementSettings, _ authentication: BasicAuthentication
@@ -50,7 +52,8 @@ struct ManagementAPI: Sendable {
         return api
     }
 
-    /// Answers or refuses a request. Calls `inviteBody` before it reads the body.
+    /// Passes a request through the middleware to its route, and turns any error into a reply in RabbitMQ's format.
+    /// `inviteBody` is called before the body is read, so that the caller can send "100 Continue".
     func respond(
         to request: Request, from client: APIClient, inviteBody: @escaping @Sendable () -> Void = {}
     ) async -> Response {
@@ -73,8 +76,8 @@ struct ManagementAPI: Sendable {
         }
     }
 
-    /// Checks the account's permissions and runs the route. Without an account, as on a metrics port, nothing is
-    /// checked.
+    /// Checks the account's permissions and runs the route on its behalf. Without an account, as on a metrics port,
+    /// nothing is checked. The reply to a GET is then sorted and reduced to the columns that the query asks for.
     func answer(_ request: APIRequest, by route: APIRoute, for account: Account?) async throws -> APIReply {
         var api = self
         var request = request
@@ -92,10 +95,12 @@ struct ManagementAPI: Sendable {
 
     func overview(_ request: APIRequest) async throws -> APIReply { try .json(try await overviewWithListeners()) }
 
-    /// The endpoint's overview, with the HTTP ports among its listeners.
+    /// The endpoint's overview, with the HTTP ports added to its listeners. They are left out for a user without the
+    /// tag `monitoring`.
     func overviewWithListeners() async throws -> Overview {
         var overview = try await endpoint.overview()
-        if account?.has(.monitoring) ?? true { overview.listeners += httpListeners.all }
+        let seesListeners = account?.has(.monitoring) ?? true
+        if seesListeners { overview.listeners += httpListeners.all }
         return overview
     }
 
@@ -114,7 +119,7 @@ struct ManagementAPI: Sendable {
         return .done
     }
 
-    /// The vhost. Throws 404 if there is none of this name.
+    /// Returns the vhost with this name, or throws 404. Many routes call this only to check that the vhost exists.
     @discardableResult
     func find(vhost name: String) async throws -> VhostInfo {
         try await endpoint.vhosts().first { $0.name.exact == name.exact }.orNotFound()
@@ -179,22 +184,25 @@ struct ManagementAPI: Sendable {
 
     // MARK: Lists
 
-    /// Replies with a list: a plain array, or a single page if the query asks for one.
+    /// Replies with the items of the path's vhost, or of all vhosts: a plain array, or a single page if the query asks
+    /// for one. `fetchPage` is the endpoint's method for the list, and `id` gives the vhost and name that an item is
+    /// sorted by.
     func list<Item: Encodable & Sendable>(
-        _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
+        _ request: APIRequest, _ fetchPage: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
         id: (Item) -> ObjectID
     ) async throws -> APIReply {
-        let items = try await all(ask, vhost: try await requestedVhost(request))
+        let items = try await all(fetchPage, vhost: try await requestedVhost(request))
         return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
-    /// Fetches a whole list in one request, because fetching any single page would take just as long.
+    /// Fetches a whole list by asking `fetchPage` for one page of unlimited size. A smaller page would take just as
+    /// long.
     func all<Item: Sendable>(
-        _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
+        _ fetchPage: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
     ) async throws -> [Item] {
         var listRequest = ListRequest(vhost: vhost)
         listRequest.pageSize = .max
-        return try await ask(listRequest).items
+        return try await fetchPage(listRequest).items
     }
 
     /// The vhost that the path names, or nil if the request is for all vhosts. Throws 404 if the vhost does not exist.

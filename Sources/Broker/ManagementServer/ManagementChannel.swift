@@ -46,10 +46,13 @@ struct ManagementChannel: HTTPChannelHandler {
         return preparation
     }
 
+    /// Adds TLS, if any, and the HTTP handlers to a connection's pipeline. Throws if the process is short of file
+    /// descriptors.
     private func prepare(_ channel: any Channel) throws -> Value {
         let pipeline = channel.pipeline.syncOperations
         let hasSpareDescriptors = try pipeline.withUnsafeTransportIfAvailable(
             of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+        // The result is nil for a channel that has no socket to check.
         guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
         try channel.syncOptions?.setOption(
             .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
@@ -78,6 +81,8 @@ struct ManagementChannel: HTTPChannelHandler {
         { (request, writer: consuming ResponseWriter, channel) in try await answer(request, writer, on: channel) }
     }
 
+    /// Gets the response to one request from the API, adds the standard headers, and writes it. Closes the connection
+    /// afterwards if the client is still waiting for "100 Continue".
     private func answer(_ request: Request, _ writer: consuming ResponseWriter, on channel: any Channel) async throws {
         // A client may wait for "100 Continue" before it sends the body (RFC 9110 §10.1.1). curl does so for large
         // bodies.
@@ -89,12 +94,12 @@ struct ManagementChannel: HTTPChannelHandler {
         }
         // A client that got no "100 Continue" may or may not send the body. The connection must then be closed, because
         // it is unknown where the next request starts.
-        let isOutOfStep = awaitsContinue.load(ordering: .relaxed)
-        if isOutOfStep || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
+        let isBodyUninvited = awaitsContinue.load(ordering: .relaxed)
+        if isBodyUninvited || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
         response.headers[.date] = Self.date(time(nil))
         response.headers[.server] = "Warren"
         try await writer.write(response: response.head, body: request.method == .head ? ResponseBody() : response.body)
-        guard isOutOfStep else { return }
+        guard isBodyUninvited else { return }
         channel.close(mode: .output, promise: nil)
         try await channel.closeFuture.get()
         // Ends the request loop.

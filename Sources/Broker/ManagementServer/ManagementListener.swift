@@ -31,6 +31,7 @@ package final class ManagementListener: Sendable {
     /// "HOST:PORT".
     package var address: String { "\(host):\(port)" }
 
+    /// Wraps a server whose port is open, and adds the port to the listeners that the overview shows.
     private init(
         host: String, port: Int, server: Server<ManagementChannel>, running: Task<Void, any Error>, node: String,
         isEncrypted: Bool, _ settings: ManagementSettings
@@ -40,10 +41,11 @@ package final class ManagementListener: Sendable {
         self.server = server
         self.running = running
         self.isEncrypted = isEncrypted
-        let name = (isEncrypted ? "https" : "http") + (settings.servesOnlyMetrics ? "/prometheus" : "")
-        let listener = Listener(node: node, protocol: name, ipAddress: host, port: port)
-        settings.listeners.opened(listener)
-        unlist = { settings.listeners.closed(listener) }
+        let scheme = isEncrypted ? "https" : "http"
+        let protocolName = settings.servesOnlyMetrics ? "\(scheme)/prometheus" : scheme
+        let listener = Listener(node: node, protocol: protocolName, ipAddress: host, port: port)
+        settings.listeners.add(listener)
+        unlist = { settings.listeners.remove(listener) }
     }
 
     /// Opens the port; 0 means any free one. An encrypted port speaks HTTPS, and needs ``ManagementSettings/tls``.
@@ -57,6 +59,7 @@ package final class ManagementListener: Sendable {
         if isEncrypted, settings.tls == nil {
             throw ManagementListenError(host: host, port: port, reason: "HTTPS needs a certificate", isTaken: false)
         }
+        // The stream yields the port once the server listens. It finishes without one if the server ends before that.
         let (boundPorts, boundPortsContinuation) = AsyncStream<Int>.makeStream()
         let server = Server(
             childChannelSetup: ManagementChannel(
@@ -81,9 +84,9 @@ package final class ManagementListener: Sendable {
             try await running.value
             throw ManagementListenError(host: host, port: port, reason: "it closed at once", isTaken: false)
         } catch let error as IOError {
+            let isTaken = error.errnoCode == EADDRINUSE
             throw ManagementListenError(
-                host: host, port: port, reason: error.errnoCode == EADDRINUSE ? "it is in use" : "\(error)",
-                isTaken: error.errnoCode == EADDRINUSE)
+                host: host, port: port, reason: isTaken ? "it is in use" : "\(error)", isTaken: isTaken)
         }
     }
 

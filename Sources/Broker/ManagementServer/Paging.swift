@@ -26,10 +26,12 @@ struct Paging {
         usesRegex = query["use_regex"] == "true"
     }
 
-    /// The reply for one page of a list. Refuses a page that begins past the end.
+    /// The reply for one page of a list. Refuses a page that begins past the end. An empty list is reported as having 0
+    /// pages, as in RabbitMQ.
     func reply<Item: Encodable>(_ page: Page<Item>) throws(APIFailure) -> APIReply {
         let count = page.filteredCount
-        guard self.page - 1 <= count / size else {
+        let precedingPages = self.page - 1
+        guard precedingPages <= count / size else {
             throw APIFailure(
                 status: 400, error: "page_out_of_range",
                 reason: "Page out of range, page: \(self.page) page size: \(size), len: \(count)")
@@ -51,9 +53,11 @@ extension APIReply {
         guard let paging = try Paging(query) else { return try .json(items) }
         var matchingItems = paging.usesRegex ? try NameExpression(paging.name).filter(items, name: name) : items
         if let order = RequestedOrder(query) {
+            // The query may sort by any field of the JSON, so the items are encoded to find their order.
             let json = WrittenJSON(bytes: try JSONWriter.write(matchingItems)[...])
             matchingItems = order.positions(of: json.items ?? []).map { matchingItems[$0] }
         }
+        // A regular expression has been applied above; a plain name filter is applied here.
         let request = ListRequest(
             page: paging.page, pageSize: paging.size, nameFilter: paging.usesRegex ? "" : paging.name)
         var page = request.page(of: matchingItems, name: name, vhost: { _ in nil })

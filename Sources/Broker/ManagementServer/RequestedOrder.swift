@@ -1,6 +1,7 @@
 /// The order that a query asks for: `sort=message_stats.publish` names any field, and `sort_reverse=true` reverses the
 /// whole list.
 struct RequestedOrder {
+    /// The path of the field to sort by, such as `["message_stats", "publish"]`; empty to keep the order.
     private let field: [Substring]
     private let isReversed: Bool
 
@@ -24,22 +25,25 @@ struct RequestedOrder {
     /// Orders values as Erlang does: numbers, then `false`, `null` and `true`, then objects and arrays, then strings. A
     /// missing value counts as 0, as in RabbitMQ.
     private struct Key: Comparable {
-        /// The position of the value's type in that order; 0 for numbers.
-        private var rank = 0
+        /// The kinds of JSON value, in the order in which they sort.
+        private enum Rank: Comparable { case number, literal, container, string }
+
+        private var rank = Rank.number
         private var number = 0.0
         private var bytes: ArraySlice<UInt8> = []
 
+        /// The first character of a JSON value tells its kind: "f", "n" and "t" begin `false`, `null` and `true`.
         init(_ value: WrittenJSON?) {
             guard let value, let first = value.bytes.first else { return }
             switch Unicode.Scalar(first) {
             case "f", "n", "t":
-                rank = 1
+                rank = .literal
                 bytes = value.bytes
             case "{", "[":
-                rank = 2
+                rank = .container
                 bytes = value.bytes
             case "\"":
-                rank = 3
+                rank = .string
                 bytes = value.bytes.dropFirst().dropLast()
             default: number = Double(String(decoding: value.bytes, as: UTF8.self)) ?? 0
             }
@@ -47,7 +51,7 @@ struct RequestedOrder {
 
         static func < (left: Key, right: Key) -> Bool {
             guard left.rank == right.rank else { return left.rank < right.rank }
-            return left.rank == 0 ? left.number < right.number : left.bytes.lexicographicallyPrecedes(right.bytes)
+            return left.rank == .number ? left.number < right.number : left.bytes.lexicographicallyPrecedes(right.bytes)
         }
     }
 }

@@ -30,7 +30,7 @@ extension ManagementAPI {
         APIRoute(.get, "/api/channels", channels),
         APIRoute(.get, "/api/channels/:name", channel),
         APIRoute(.get, "/api/consumers", consumers),
-        APIRoute(.get, "/api/consumers/:vhost", consumers, needs: .sight),
+        APIRoute(.get, "/api/consumers/:vhost", consumers, needs: .managementOrMonitoring),
 
         APIRoute(.get, "/api/exchanges", exchanges),
         APIRoute(.get, "/api/exchanges/:vhost", exchanges),
@@ -97,7 +97,7 @@ extension ManagementAPI {
         APIRoute(.delete, "/api/topic-permissions/:vhost/:user/:exchange", clearTopicPermission, needs: .administrator),
 
         APIRoute(.get, "/api/vhost-limits", vhostLimits),
-        APIRoute(.get, "/api/vhost-limits/:vhost", vhostLimits, needs: .sight),
+        APIRoute(.get, "/api/vhost-limits/:vhost", vhostLimits, needs: .managementOrMonitoring),
         APIRoute(.put, "/api/vhost-limits/:vhost/:name", setLimit, needs: .administrator),
         APIRoute(.delete, "/api/vhost-limits/:vhost/:name", clearLimit, needs: .administrator),
         APIRoute(.get, "/api/user-limits", userLimits),

@@ -27,7 +27,8 @@ struct WrittenJSON {
         return value
     }
 
-    /// The texts between the commas and colons of an array or object.
+    /// The items of an array, or the names and values of an object in turn. The text is split only at this value's own
+    /// commas and colons, not at those inside a string or a nested value.
     private var parts: [ArraySlice<UInt8>] {
         let inner = bytes.dropFirst().dropLast()
         guard !inner.isEmpty else { return [] }

@@ -3,12 +3,12 @@ internal import SwiftASN1
 extension ASN1Node {
     /// The elements of a sequence or a set.
     ///
-    /// - Throws: `ASN1Error` for another type, and if there are fewer elements than `least`.
-    func parts(least: Int = 0) throws -> [ASN1Node] {
+    /// - Throws: `ASN1Error` for another type, and if there are fewer elements than `minimumCount`.
+    func elements(atLeast minimumCount: Int = 0) throws -> [ASN1Node] {
         guard case .constructed(let nodes) = content else { throw ASN1Error.unexpectedFieldType(identifier) }
-        let parts = Array(nodes)
-        guard parts.count >= least else { throw ASN1Error.truncatedASN1Field() }
-        return parts
+        let elements = Array(nodes)
+        guard elements.count >= minimumCount else { throw ASN1Error.truncatedASN1Field() }
+        return elements
     }
 
     /// An object identifier in dotted form, such as "2.5.4.3" (X.690 §8.19). It is decoded here because
@@ -16,6 +16,7 @@ extension ASN1Node {
     ///
     /// - Throws: `ASN1Error` for another type, and for a number of more than 128 bits.
     func objectIdentifier() throws -> String {
+        // Each number takes seven bits per byte. The top bit is set in all bytes of a number except its last.
         guard identifier == .objectIdentifier, case .primitive(let bytes) = content, let last = bytes.last, last < 0x80
         else { throw ASN1Error.unexpectedFieldType(identifier) }
         var numbers: [UInt128] = []
@@ -41,12 +42,16 @@ extension ASN1Node {
     /// give two different names the same text.
     var text: String? {
         guard case .primitive(let bytes) = content else { return nil }
+        /// Reads the bytes as big-endian code points of `width` bytes each.
         func decoded(width: Int) -> String? {
             guard bytes.count.isMultiple(of: width) else { return nil }
-            let characters = stride(from: bytes.startIndex, to: bytes.endIndex, by: width).map {
-                bytes[$0..<$0 + width].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+            var codePoints: [UInt32] = []
+            for start in stride(from: bytes.startIndex, to: bytes.endIndex, by: width) {
+                var codePoint: UInt32 = 0
+                for byte in bytes[start..<start + width] { codePoint = codePoint << 8 | UInt32(byte) }
+                codePoints.append(codePoint)
             }
-            return String(validating: characters, as: UTF32.self)
+            return String(validating: codePoints, as: UTF32.self)
         }
         return switch identifier {
         case .utf8String: String(validating: bytes, as: UTF8.self)

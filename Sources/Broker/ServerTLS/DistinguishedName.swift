@@ -19,8 +19,9 @@ struct DistinguishedName {
         // Parse as BER rather than the stricter DER, because TLS accepts a certificate whose lengths have more bytes
         // than they need.
         let certificate = try BER.parse(bytes)
-        // The version may be left out. Then come serial number, algorithm, issuer, validity, subject and key.
-        let fields = try certificate.parts(least: 1)[0].parts(least: 6)
+        let signedPart = try certificate.elements(atLeast: 1)[0]
+        // The fields are an optional version, and then serial number, algorithm, issuer, validity, subject and key.
+        let fields = try signedPart.elements(atLeast: 6)
         let hasVersion = fields[0].identifier.tagClass == .contextSpecific
         let serialNumberIndex = hasVersion ? 1 : 0
         let issuer = try DistinguishedName(fields[serialNumberIndex + 2])
@@ -28,10 +29,11 @@ struct DistinguishedName {
         return (issuer, subject)
     }
 
+    /// Reads a name, which is a sequence of sets of attributes. Each attribute is a pair of a type and a value.
     init(_ name: ASN1Node) throws {
-        parts = try name.parts().map { set in
-            try set.parts(least: 1).map { attribute in
-                let pair = try attribute.parts(least: 2)
+        parts = try name.elements().map { set in
+            try set.elements(atLeast: 1).map { attribute in
+                let pair = try attribute.elements(atLeast: 2)
                 return Attribute(type: try pair[0].objectIdentifier(), value: pair[1])
             }
         }
@@ -40,9 +42,12 @@ struct DistinguishedName {
     /// The name as in RFC 4514, with the last part first: "CN=orders,O=Example". Where the RFC leaves a choice, this
     /// follows RabbitMQ 3.10, so that a certificate maps to the same user name in both brokers.
     var text: String {
-        parts.reversed().map { attributes in
-            attributes.map { "\(Self.labels[$0.type] ?? $0.type)=\(Self.escaped($0.value))" }.joined(separator: "+")
-        }.joined(separator: ",")
+        func formatted(_ attribute: Attribute) -> String {
+            let label = Self.labels[attribute.type] ?? attribute.type
+            return "\(label)=\(Self.escaped(attribute.value))"
+        }
+        let partTexts = parts.reversed().map { attributes in attributes.map(formatted).joined(separator: "+") }
+        return partTexts.joined(separator: ",")
     }
 
     /// The common names, joined by commas as in RabbitMQ; nil if there is none, or if one is not valid text.
@@ -60,12 +65,14 @@ struct DistinguishedName {
         "0.9.2342.19200300.100.1.25": "DC", "1.2.840.113549.1.9.1": "EMAILADDRESS",
     ]
 
-    /// Escapes a value as in RFC 4514 §2.4. Otherwise a value with a comma could be mistaken for several attributes.
+    /// Escapes a value as in RFC 4514 §2.4, so that a value with a comma cannot be mistaken for several attributes. A
+    /// value that is not text becomes "#" and its encoding in hexadecimal.
     private static func escaped(_ value: ASN1Node) -> String {
         guard let text = value.text else { return "#" + value.encodedBytes.map(hex).joined() }
         let lastIndex = text.utf8.count - 1
         return text.utf8.enumerated().map { index, byte in
-            guard (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte) else { return "\\" + hex(byte) }
+            let isPlainASCII = (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte)
+            guard isPlainASCII else { return "\\" + hex(byte) }
             let character = Character(Unicode.Scalar(byte))
             let isLeadingHash = character == "#" && index == 0
             let isAtEdge = index == 0 || index == lastIndex

@@ -14,7 +14,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     private enum Phase { case shakingHands, admitted, refused }
 
     private let login: TLSOptions.Login
-    private let refused: ServerTLS.Refused
+    private let onRefused: ServerTLS.Refused
     private var phase = Phase.shakingHands
     private var deadline: Scheduled<Void>?
     /// The client's IP address. It is stored because a closed socket no longer reports it.
@@ -22,7 +22,7 @@ final class HandshakeWatch: ChannelInboundHandler {
 
     init(login: TLSOptions.Login, refused: @escaping ServerTLS.Refused) {
         self.login = login
-        self.refused = refused
+        onRefused = refused
     }
 
     func channelActive(context: ChannelHandlerContext) {
@@ -53,9 +53,13 @@ final class HandshakeWatch: ChannelInboundHandler {
         }
     }
 
+    /// Called after a successful handshake. Passes the TLS version and the client's identity to the later handlers as a
+    /// `ClientTLS` event, or refuses the client if its certificate has expired. Throws if the certificate cannot be
+    /// read.
     private func admit(_ context: ChannelHandlerContext) throws {
         let pipeline = context.pipeline.syncOperations
-        var client = ClientTLS(version: try pipeline.nioSSL_tlsVersion() == .tlsv12 ? "tlsv1.2" : "tlsv1.3")
+        let version = try pipeline.nioSSL_tlsVersion()
+        var client = ClientTLS(version: version == .tlsv12 ? "tlsv1.2" : "tlsv1.3")
         if let certificate = try pipeline.nioSSL_peerCertificate() {
             let validFrom = Int(certificate.notValidBefore)
             let validUntil = Int(certificate.notValidAfter)
@@ -90,10 +94,11 @@ final class HandshakeWatch: ChannelInboundHandler {
         }
     }
 
+    /// Reports why the client is refused, and closes its socket. Does nothing once it has been admitted or refused.
     private func refuse(_ reason: String, _ context: ChannelHandlerContext) {
         guard phase == .shakingHands else { return }
         phase = .refused
-        refused(address, reason)
+        onRefused(address, reason)
         context.closeBeneathTLS()
     }
 
@@ -127,10 +132,11 @@ final class HandshakeWatch: ChannelInboundHandler {
         ),
     ]
 
+    /// The explanation of the first entry in `reasons` that matches the error, or else a text with BoringSSL's names.
     private static func explain(_ error: BoringSSLError) -> String {
         // Each error of the stack reads "error:NUMBER:LIBRARY:OPENSSL_internal:NAME at FILE:LINE".
-        let names = "\(error)".split(separator: "OPENSSL_internal:").dropFirst().map {
-            $0.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }
+        let names = "\(error)".split(separator: "OPENSSL_internal:").dropFirst().map { textFromName in
+            textFromName.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }
         }
         func wasReported(_ knownName: String) -> Bool { names.contains { $0.hasSuffix(knownName) } }
         let explanation = reasons.first { $0.names.contains(where: wasReported) }

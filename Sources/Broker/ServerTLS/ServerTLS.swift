@@ -53,8 +53,9 @@ package final class ServerTLS: Sendable {
         files.withLock { $0 = newFiles }
     }
 
-    /// Encrypts a new connection that has no handlers yet, on its event loop. Later handlers get the client's
-    /// `ClientTLS` as an inbound event, before its first bytes. If the handshake fails, the connection is closed.
+    /// Adds TLS to a new connection that has no handlers yet. Call it on the connection's event loop. Later handlers
+    /// get the client's `ClientTLS` as an inbound event before its first bytes. If the handshake fails, the connection
+    /// is closed.
     package func encrypt(_ channel: any Channel) throws {
         try channel.pipeline.syncOperations.addHandlers(
             NIOSSLServerHandler(context: files.withLock { $0.context }),

@@ -23,7 +23,7 @@ struct TLSFiles: Sendable {
     let context: NIOSSLContext
     let expiry: ServerTLS.Expiry
 
-    /// Reads all files; blocks meanwhile.
+    /// Reads the files and builds the server's TLS configuration from them. This blocks the calling thread.
     init(_ options: TLSOptions) throws(TLSFileError) {
         let chain = try Self.certificates(in: options.certificate, "certificate")
         var configuration = TLSConfiguration.makeServerConfiguration(
@@ -75,11 +75,13 @@ struct TLSFiles: Sendable {
         }
     }
 
+    /// Reads the private key, and decrypts it if necessary. The error says whether the key is damaged, needs a
+    /// passphrase, or has been given the wrong one.
     private static func key(_ options: TLSOptions) throws(TLSFileError) -> NIOSSLPrivateKey {
         let bytes = try read(options.key, "key")
         let passphrase = try options.passphraseFile.map(passphrase)
         do {
-            return try NIOSSLPrivateKey(bytes: bytes, format: .pem) { $0(passphrase ?? []) }
+            return try NIOSSLPrivateKey(bytes: bytes, format: .pem) { setPassphrase in setPassphrase(passphrase ?? []) }
         } catch {
             // Both PEM forms of an encrypted key have this word in a header (RFC 7468 §11, RFC 1421 §4.6.1.1).
             guard bytes.contains("ENCRYPTED".utf8) else {
@@ -96,6 +98,7 @@ struct TLSFiles: Sendable {
         }
     }
 
+    /// The first line of the passphrase file, without its line break.
     private static func passphrase(in path: String) throws(TLSFileError) -> [UInt8] {
         let line = try read(path, "passphrase").prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
         // SwiftNIO SSL accepts no other characters.

@@ -36,7 +36,7 @@ package struct TLSOptions: Sendable {
     /// The requirements for client certificates; nil if clients are not asked for a certificate.
     package var clients: Clients?
 
-    /// Names the files; ``ServerTLS`` reads them.
+    /// Only stores the paths; ``ServerTLS`` reads the files.
     package init(certificate: String, key: String, passphraseFile: String? = nil, clients: Clients? = nil) {
         self.certificate = certificate
         self.key = key

@@ -34,7 +34,7 @@ package final class ClusterDirectory: Sendable {
                 "\(path) holds a cluster of \(storedNodeCount) nodes, not of \(nodes). Start it with --nodes \(storedNodeCount), or choose another "
                     + "directory with --data.")
         }
-        if storedNodeCount == nil { try Self.checkIsFree(path) }
+        if storedNodeCount == nil { try Self.checkHoldsNoSingleNode(path) }
         try DataDirectory.make(path)
         let file = try Self.acquireLock(in: path)
         lock = file
@@ -42,8 +42,9 @@ package final class ClusterDirectory: Sendable {
             if storedNodeCount == nil {
                 try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.firstStartMarker)\n", in: path)
             } else {
+                // An earlier run may have stopped after every node had written its journal, but before recording that.
                 try markFirstStartComplete()
-                try checkMajority()
+                try checkMajorityHasJournals()
                 try recordLostJournals()
             }
         } catch {
@@ -52,6 +53,7 @@ package final class ClusterDirectory: Sendable {
         }
     }
 
+    /// Remembers which nodes have lost their journals, before any node starts to write; see `hasLostJournal(of:)`.
     private func recordLostJournals() throws(StorageError) {
         var nodesWithoutJournal: [String] = []
         for member in members where try lacksJournal(member) { nodesWithoutJournal.append(member) }
@@ -102,6 +104,8 @@ package final class ClusterDirectory: Sendable {
         return try lacksJournal(node)
     }
 
+    /// Whether a node has no journal now, although most nodes have one. Always false until the cluster's first start is
+    /// complete, because the node may never have had one.
     private func lacksJournal(_ node: String) throws(StorageError) -> Bool {
         guard hasBegun.withLock({ $0 }) else { return false }
         let withJournal = try nodesWithJournal()
@@ -119,7 +123,7 @@ package final class ClusterDirectory: Sendable {
     }
 
     /// Throws if half of the nodes or more have lost their journals.
-    private func checkMajority() throws(StorageError) {
+    private func checkMajorityHasJournals() throws(StorageError) {
         guard hasBegun.withLock({ $0 }) else { return }
         let withJournal = try nodesWithJournal()
         let majorityHasJournal = 2 * withJournal.count > members.count
@@ -139,20 +143,20 @@ package final class ClusterDirectory: Sendable {
         let name = fileName(path)
         guard SystemCall.exists(name) else { return nil }
         let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
-        let words = text.split(whereSeparator: \.isWhitespace)
-        guard let count = words.first.flatMap({ Int($0) }), count > 1,
-            words.dropFirst().allSatisfy({ $0 == firstStartMarker })
+        let fields = text.split(whereSeparator: \.isWhitespace)
+        guard let count = fields.first.flatMap({ Int($0) }), count > 1,
+            fields.dropFirst().allSatisfy({ $0 == firstStartMarker })
         else {
             throw StorageError(
                 "\(name) does not hold the number of a cluster's nodes. Restore it, or choose another directory with --data."
             )
         }
-        let hasMarker = words.count > 1
+        let hasMarker = fields.count > 1
         return (nodes: count, hasBegun: !hasMarker)
     }
 
     /// Throws if the directory already holds the data of a single-node broker.
-    private static func checkIsFree(_ path: String) throws(StorageError) {
+    private static func checkHoldsNoSingleNode(_ path: String) throws(StorageError) {
         guard SystemCall.exists(path) else { return }
         let hasJournal = try !DataDirectory.segments(in: path).isEmpty
         guard hasJournal || SystemCall.exists(path + "/format") else { return }

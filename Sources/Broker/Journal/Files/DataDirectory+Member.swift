@@ -28,9 +28,9 @@ extension DataDirectory {
     /// Throws if the directory has a journal but no incarnation file, because it then does not belong to a cluster
     /// member.
     static func checkIsMember(_ path: String) throws(StorageError) {
-        guard SystemCall.exists(path), !SystemCall.exists(incarnationName(path)), try !segments(in: path).isEmpty else {
-            return
-        }
+        guard SystemCall.exists(path) else { return }
+        if SystemCall.exists(incarnationName(path)) { return }
+        if try segments(in: path).isEmpty { return }
         throw StorageError(
             "\(path) holds the journal of a node, and not how often it has started as a member of a cluster. Restore it from "
                 + "a copy, or choose another directory with --data.")

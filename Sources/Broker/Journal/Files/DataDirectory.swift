@@ -26,7 +26,7 @@ package final class DataDirectory: Sendable {
         lock = file
         do throws(StorageError) {
             try Self.writeProcessID(to: file, name)
-            try checkFormat()
+            try checkAndUpdateFormat()
         } catch {
             close(file)
             throw error
@@ -65,20 +65,22 @@ package final class DataDirectory: Sendable {
 
     /// Creates a directory and any missing parent directories.
     static func make(_ path: String) throws(StorageError) {
-        var prefix = path.hasPrefix("/") ? "" : "."
-        for part in path.split(separator: "/") {
-            let parent = prefix + "/"
-            prefix = parent + part
-            if mkdir(prefix, 0o700) == 0 {
+        var directory = path.hasPrefix("/") ? "" : "."
+        for component in path.split(separator: "/") {
+            let parent = directory + "/"
+            directory = parent + component
+            if mkdir(directory, 0o700) == 0 {
                 // Sync the parent, so that the new directory survives a power loss.
                 try SystemCall.syncDirectory(parent)
             } else if errno != EEXIST {
-                throw SystemCall.error("made", prefix)
+                throw SystemCall.error("made", directory)
             }
         }
     }
 
-    private func checkFormat() throws(StorageError) {
+    /// Checks that this program can read the directory's format. Writes the current version to the format file if the
+    /// directory is new or has an older version.
+    private func checkAndUpdateFormat() throws(StorageError) {
         let name = path + "/format"
         if SystemCall.exists(name) {
             let version = try readSupportedFormat(from: name)
@@ -109,14 +111,15 @@ package final class DataDirectory: Sendable {
 
     /// Free bytes in the file system for this user; nil if unknown.
     var freeBytes: Int? {
-        var figures = statvfs()
-        guard statvfs(path, &figures) == 0 else { return nil }
-        return Int(clamping: UInt64(figures.f_bavail) &* UInt64(figures.f_frsize))
+        var fileSystem = statvfs()
+        guard statvfs(path, &fileSystem) == 0 else { return nil }
+        return Int(clamping: UInt64(fileSystem.f_bavail) &* UInt64(fileSystem.f_frsize))
     }
 
     /// The file of a segment.
     func file(of segment: UInt64) -> String { Self.file(of: segment, in: path) }
 
+    /// The path of a segment's file, whose name is the segment's number padded to eight digits.
     private static func file(of segment: UInt64, in path: String) -> String {
         let digits = String(segment)
         return path + "/" + String(repeating: "0", count: max(0, 8 - digits.count)) + digits + ".journal"
@@ -153,6 +156,7 @@ package final class DataDirectory: Sendable {
         return false
     }
 
+    /// Whether a segment's file holds at least one complete batch. Damaged bytes are skipped.
     private static func hasBatch(inSegment segment: UInt64, in path: String) throws(StorageError) -> Bool {
         let name = file(of: segment, in: path)
         // A segment is large, and its first mebibyte is usually enough to find a batch.
@@ -201,7 +205,8 @@ package final class DataDirectory: Sendable {
         } catch {
             throw storageError(for: error)
         }
-        // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
+        // A new journal begins at a random position, so that no client can forge a batch; see
+        // `JournalReader.nextBatch`. Starting below 2^60 leaves ample room, as the reader accepts positions up to 2^62.
         if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
         for (name, readableBytes) in filesToTruncate { try truncateFile(name, to: readableBytes) }
         // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
@@ -231,8 +236,8 @@ package final class DataDirectory: Sendable {
             } catch {
                 throw storageError(for: error)
             }
-            // Unreadable bytes are a torn end only if no whole batch follows them. Otherwise they are damage, which is
-            // not cut off, so that the next start finds it too.
+            // If this segment has a whole batch, unreadable bytes in earlier segments were damage, not a torn end.
+            // Damage is not truncated, so that the next start finds it too.
             if readableBytes > 0 { tornFiles.removeAll() }
             guard readableBytes < bytes.count else { continue }
             if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: readableBytes) }) {

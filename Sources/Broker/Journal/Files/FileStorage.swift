@@ -75,25 +75,27 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Removes the segment's file on the reader thread, after all reads that were requested earlier.
     package func remove(segment: UInt64) { reader.run { [segmentFiles] in segmentFiles.remove(segment) } }
 
-    /// Reads on a thread of its own.
+    /// Reads the requested records on the reader thread, then calls `completed` on the owner's event loop.
     package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) {
-        read(completed) { [segmentFiles, directory] in
+        runOnReader(then: completed) { [segmentFiles, directory] in
             fetch.carryOut(
                 { (segment, offset, target) throws(StorageError) in try segmentFiles.read(segment, offset, target) },
                 describe: directory.storageError(for:))
         }
     }
 
-    /// Reads on a thread of its own.
+    /// Reads the first `byteCount` bytes of a segment on the reader thread, then calls `completed` on the owner's event
+    /// loop.
     package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) {
-        read(completed) { [segmentFiles, directory] in
+        runOnReader(then: completed) { [segmentFiles, directory] in
             contents.carryOut(
                 { () throws(StorageError) in try segmentFiles.readAll(contents.segment, byteCount) },
                 describe: directory.storageError(for:))
         }
     }
 
-    private func read(_ completed: @escaping () -> Void, _ work: @escaping @Sendable () -> Void) {
+    /// Runs `work` on the reader thread, then calls `completed` on the owner's event loop unless the owner has ended.
+    private func runOnReader(then completed: @escaping () -> Void, _ work: @escaping @Sendable () -> Void) {
         let onLoop = LoopCallback(completed)
         reader.run { [post] in
             work()
@@ -140,6 +142,8 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     // MARK: On the writer's thread
 
+    /// Writes a batch, syncs it if `sync` requires that, and returns any error. After a failure, every later batch
+    /// fails with the same error. After the owner has ended, batches are dropped.
     private func writeAndSync(_ batch: JournalBatch) -> StorageError? {
         if let failure { return failure }
         if hasEnded { return nil }
@@ -160,6 +164,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         }
     }
 
+    /// Closes the current segment's file, opens the file of a new segment, and starts to preallocate the next one.
     private func begin(segment: UInt64) throws(StorageError) {
         if file >= 0 { closeFile() }
         fileName = directory.file(of: segment)

@@ -41,6 +41,8 @@ final class SegmentFiles: @unchecked Sendable {
         return bytesRead == count ? bytes : Array(bytes[..<bytesRead])
     }
 
+    /// The descriptor of a segment's file, which is opened if necessary. If too many files are open, the least recently
+    /// used one is closed.
     private func file(of segment: UInt64) throws(StorageError) -> Int32 {
         if let index = files.firstIndex(where: { $0.segment == segment }) {
             let entry = files.remove(at: index)

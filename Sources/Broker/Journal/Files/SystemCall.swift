@@ -2,7 +2,8 @@ internal import WarrenPOSIX
 
 /// The system calls that a journal needs, with errors that a person can act on.
 enum SystemCall {
-    /// The error message for a failed call on a file.
+    /// The error for a failed call on a file, with advice that suits the `errno` in `code`. `doing` completes the
+    /// sentence "The file could not be …", for example with "opened".
     static func error(_ doing: String, _ path: String, _ code: Int32 = errno) -> StorageError {
         let reason = String(cString: strerror(code))
         let help =
@@ -16,7 +17,8 @@ enum SystemCall {
             "\(path) could not be \(doing): \(reason). \(help)", isFull: code == ENOSPC || code == EDQUOT)
     }
 
-    /// Opens a file, closed on exec. Throws the system's error.
+    /// Opens a file with close-on-exec set, and retries if a signal interrupts the call. `doing` is the verb for the
+    /// error message; see `error`.
     static func open(_ path: String, _ flags: Int32, doing: String) throws(StorageError) -> Int32 {
         while true {
             let file = WarrenPOSIX.open(path, flags | O_CLOEXEC, 0o600)
@@ -28,7 +30,8 @@ enum SystemCall {
     /// Closes a file. A failure is ignored: bytes that were not synced may be lost anyway.
     static func close(_ file: Int32) { _ = WarrenPOSIX.close(file) }
 
-    /// Writes all bytes at an offset.
+    /// Writes all bytes at an offset, continuing after partial writes and interruptions. A write that makes no progress
+    /// is reported as an I/O error. `path` is used only in error messages.
     static func write(
         _ bytes: UnsafeRawBufferPointer, to file: Int32, at offset: Int, _ path: String
     ) throws(StorageError) {
@@ -105,7 +108,8 @@ enum SystemCall {
         return bytesRead == bytes.count ? bytes : Array(bytes[..<bytesRead])
     }
 
-    /// Fills a buffer from an offset in a file; returns the number of bytes read. Throws the system's error.
+    /// Fills a buffer from an offset in a file. Returns the number of bytes read, which is lower if the file ends
+    /// first. `path` is used only in error messages.
     static func read(
         _ file: Int32, at offset: Int, into target: UnsafeMutableRawBufferPointer, _ path: String
     ) throws(StorageError) -> Int {
@@ -114,7 +118,11 @@ enum SystemCall {
             let count = pread(
                 file, target.baseAddress.map { $0 + bytesRead }, target.count - bytesRead, off_t(offset + bytesRead))
             if count == 0 { break }
-            if count > 0 { bytesRead += count } else if errno != EINTR { throw error("read", path) }
+            if count > 0 {
+                bytesRead += count
+            } else if errno != EINTR {
+                throw error("read", path)
+            }
         }
         return bytesRead
     }

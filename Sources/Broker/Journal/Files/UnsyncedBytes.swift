@@ -12,6 +12,7 @@ struct UnsyncedBytes {
 
     init(syncs: Bool) { self.syncs = syncs }
 
+    /// Called before a batch is written to the range `bytes` of a segment. A batch at offset 0 begins a new segment.
     mutating func written(_ segment: UInt64, _ bytes: Range<Int>) {
         if syncs {
             unsyncedBatch = (segment, bytes)

@@ -41,7 +41,8 @@ final class WorkerThread: @unchecked Sendable {
     /// Starts the thread. If the system has no threads left, the process ends.
     init(name: String) {
         thread = .allocate(capacity: 1)
-        let box = Unmanaged.passRetained(shared)
+        // A C function pointer cannot capture anything, so the thread gets `shared` as its argument and releases it.
+        let retainedShared = Unmanaged.passRetained(shared)
         #if canImport(Darwin)
             var handle: pthread_t?
         #else
@@ -54,7 +55,7 @@ final class WorkerThread: @unchecked Sendable {
                 let shared = Unmanaged<Shared>.fromOpaque(context).takeRetainedValue()
                 while let work = shared.dequeue() { for step in work { step() } }
                 return nil
-            }, box.toOpaque())
+            }, retainedShared.toOpaque())
         guard result == 0 else { fatalError("no thread for the \(name): \(String(cString: strerror(result)))") }
         #if canImport(Darwin)
             if let handle { thread.initialize(to: handle) }

@@ -70,10 +70,10 @@ struct RecordHeader {
     let kind: UInt8
     var checksum: UInt32 = 0
 
-    /// Bytes of the record with its header and its padding.
+    /// The size of the record with its header, rounded up to a multiple of 8 bytes.
     var recordBytes: Int { (Self.byteCount + payloadBytes + 7) & ~7 }
 
-    /// 24 bits of the payload's CRC-32C, never 0.
+    /// The low 24 bits of the payload's CRC-32C. The result is never 0, because 0 means that a record has no checksum.
     static func checksum(of payload: UnsafeRawBufferPointer) -> UInt32 {
         max(cjournal_crc32c(0, payload.baseAddress, payload.count) & 0xFF_FFFF, 1)
     }

@@ -67,7 +67,8 @@ public struct Journal {
         return payload
     }
 
-    /// Returns the segment that the next record will go to, and starts a new segment if the current one is full.
+    /// Returns the segment that the next record will go to. Starts a new segment if the current one is full, but only
+    /// between batches, because a batch never spans two segments.
     public mutating func openSegment() -> UInt64 {
         if gathering.isEmpty, offset >= segmentLimit {
             segment += 1
@@ -76,6 +77,8 @@ public struct Journal {
         return segment
     }
 
+    /// Called before the first record of a batch. Starts a new segment if necessary, and counts the batch's header in
+    /// `appended`.
     @inline(never)
     private mutating func beginBatch() {
         _ = openSegment()
@@ -105,8 +108,8 @@ public struct Journal {
     public var written: JournalPosition { isWriting ? flushEndPosition : durable }
     private var flushEndPosition = JournalPosition.zero
 
-    /// Starts a flush and returns the batch to write. Returns nil if a write is in progress or there is nothing to
-    /// write.
+    /// Starts a flush: closes the batch that has collected the new records, and returns it with the storage that must
+    /// write it. Later records go into the spare batch. Returns nil unless ``hasUnwritten`` is true.
     package mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
         guard hasUnwritten else { return nil }
         isWriting = true
@@ -115,6 +118,7 @@ public struct Journal {
         gathering = spare ?? JournalBatch()
         spare = nil
         if keepsBytes {
+            // The first batch of a segment adds that segment to the list.
             if offset == 0 { segmentSizes.append(SegmentSize(segment: segment, bytes: 0)) }
             batch.close(
                 segment: segment, offset: offset, sequence: sequence,
@@ -141,7 +145,7 @@ public struct Journal {
         }
     }
 
-    /// Removes the oldest segments, up to and including `last`.
+    /// Removes the oldest segments, up to and including `last`. The current segment is never removed.
     public mutating func removeSegments(through last: UInt64) {
         while let oldest = segmentSizes.first, oldest.segment <= last, oldest.segment < segment {
             segmentSizes.removeFirst()

@@ -58,7 +58,7 @@ public final class JournalBatch: @unchecked Sendable {
         memory = larger
     }
 
-    /// Writes the batch's header, except for the checksum.
+    /// Records where the batch will be written, and writes its `BatchHeader`. `seal` adds the checksum later.
     func close(segment: UInt64, offset: Int, sequence: UInt64, position: UInt64, durable: UInt64) {
         self.segment = segment
         self.offset = offset

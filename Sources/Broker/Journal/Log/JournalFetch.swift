@@ -68,10 +68,13 @@ package final class JournalFetch: @unchecked Sendable {
         return (sortedIndices.prefix(pieceCount), endOffset - firstPiece.location.offset)
     }
 
+    /// The offset in its segment at which a record is expected to end.
     private static func end(of piece: Piece) -> Int {
         piece.location.offset + RecordHeader.byteCount + piece.expectedBytes
     }
 
+    /// Reads `count` bytes from `start` in one go, and stores the result for each of the pieces at `indices`. If a read
+    /// fails, all of those pieces that have no result yet get the error.
     private func readRun(
         _ indices: ArraySlice<Int>, from start: JournalLocation, count: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
@@ -107,7 +110,10 @@ package final class JournalFetch: @unchecked Sendable {
         return buffers.count - 1
     }
 
-    /// Locates and checks a record in one of the `buffers`.
+    /// Finds the payload of the record at `offsetInBuffer` in `buffers[buffer]`, and verifies its checksum. A damaged
+    /// record is returned as `.failed`.
+    ///
+    /// - Throws: If the record must be read again and that read fails.
     private func findPayload(
         _ location: JournalLocation, in buffer: Int, at offsetInBuffer: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,

@@ -97,6 +97,7 @@ package struct JournalReader {
     package mutating func read(
         segment: UInt64, _ bytes: UnsafeRawBufferPointer, _ visit: (JournalRecord) -> Void
     ) throws(JournalDamage) -> Int {
+        // If the previous segment is missing, the position at which this one begins is unknown.
         if segment != recovered.lastSegment &+ 1 { expectedPosition = nil }
         var offset = 0
         var readableBytes = 0
@@ -109,12 +110,13 @@ package struct JournalReader {
                 offset += header.batchBytes
                 readableBytes = offset
                 continue
-            case .none(let reason): problem = reason
+            case .unreadable(let reason): problem = reason
             }
             // Trailing zeros are preallocated space that was never used.
             if Self.isZero(bytes, from: offset) { break }
             let damage = JournalDamage(segment: segment, offset: offset, reason: problem)
             guard let nextOffset = nextBatch(after: offset, of: bytes, segment) else {
+                // No whole batch follows in this segment, so this is the torn end unless a later segment has one.
                 if tornEnd == nil { tornEnd = damage }
                 expectedPosition = nil
                 break
@@ -143,35 +145,46 @@ package struct JournalReader {
 
     private enum Found {
         case whole(BatchHeader)
-        case none(String)
+        case unreadable(reason: String)
     }
 
+    /// Checks whether a complete, undamaged batch of `segment` begins at `offset`. Returns its header, or else the
+    /// reason why not.
     private func batch(at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Found {
-        guard bytes.count - offset >= BatchHeader.byteCount else { return .none("less than a batch's header") }
-        guard let header = BatchHeader(bytes, at: offset) else { return .none("no batch begins here") }
+        guard bytes.count - offset >= BatchHeader.byteCount else {
+            return .unreadable(reason: "less than a batch's header")
+        }
+        guard let header = BatchHeader(bytes, at: offset) else { return .unreadable(reason: "no batch begins here") }
         let size = header.batchBytes
         guard size >= BatchHeader.byteCount, size % 8 == 0, size <= bytes.count - offset else {
-            return .none("a batch of \(size) bytes where there are \(bytes.count - offset)")
+            return .unreadable(reason: "a batch of \(size) bytes where there are \(bytes.count - offset)")
         }
         let batch = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + size])
-        guard BatchHeader.checksum(ofBatch: batch) == header.checksum else { return .none("the checksum is wrong") }
+        guard BatchHeader.checksum(ofBatch: batch) == header.checksum else {
+            return .unreadable(reason: "the checksum is wrong")
+        }
         // No real journal reaches a sequence number or a position of 2^62, and adding to such values could overflow.
         guard header.sequence >> 62 == 0, header.position >> 62 == 0 else {
-            return .none("a batch with impossible counts")
+            return .unreadable(reason: "a batch with impossible counts")
         }
-        guard header.segment == segment else { return .none("a batch of segment \(header.segment)") }
+        guard header.segment == segment else { return .unreadable(reason: "a batch of segment \(header.segment)") }
         return .whole(header)
     }
 
-    /// Checks that a batch directly follows the previous batch, and advances the recovered state past it.
+    /// Checks that a whole batch directly follows the previous batch, and advances the recovered state past it. A gap
+    /// is damage, which is thrown, or only recorded in salvage mode.
     private mutating func checkSequenceAndAdvance(_ header: BatchHeader, _ segment: UInt64, _ offset: Int)
         throws(JournalDamage)
     {
+        let isOutOfSequence = !isFirstBatch && header.sequence != recovered.nextSequence
+        // Skipping damaged bytes also leaves a gap, which must not be reported a second time.
+        let isDamageReported = recovered.damage.last?.segment == segment
         if let tornEnd {
+            // A whole batch follows the bytes that looked like a torn end, so they are damage.
             guard salvages else { throw tornEnd }
             recovered.damage.append(tornEnd)
             self.tornEnd = nil
-        } else if !isFirstBatch, header.sequence != recovered.nextSequence, recovered.damage.last?.segment != segment {
+        } else if isOutOfSequence, !isDamageReported {
             let damage = JournalDamage(
                 segment: segment, offset: offset,
                 reason:

@@ -10,7 +10,8 @@ package final class SegmentContents: @unchecked Sendable {
     /// Makes empty contents, to be filled by `carryOut`.
     package init(segment: UInt64) { self.segment = segment }
 
-    /// Reads the segment: `read` returns all its bytes in use, `describe` turns damage into an error message.
+    /// Reads the segment and notes where each record begins. Damaged parts are skipped, and the first problem is stored
+    /// in `failure`. `read` returns the segment's bytes, and `describe` turns damage into an error message.
     package func carryOut(
         _ read: () throws(StorageError) -> [UInt8], describe: (JournalDamage) -> StorageError
     ) {
@@ -23,8 +24,8 @@ package final class SegmentContents: @unchecked Sendable {
         var reader = JournalReader(salvages: true)
         do throws(JournalDamage) {
             _ = try bytes.withUnsafeBufferPointer { bytes throws(JournalDamage) in
-                try reader.read(segment: segment, UnsafeRawBufferPointer(bytes)) {
-                    recordOffsets.append(UInt32(truncatingIfNeeded: $0.location.offset))
+                try reader.read(segment: segment, UnsafeRawBufferPointer(bytes)) { record in
+                    recordOffsets.append(UInt32(truncatingIfNeeded: record.location.offset))
                 }
             }
         } catch {

@@ -9,8 +9,8 @@
 ///
 /// Not thread-safe: it belongs to one node's loop.
 public final class VolatileSegments {
-    /// Bytes of an ordinary segment: a little over a MiB, so that four pieces of a quarter MiB fit with their headers.
-    /// A larger record gets a segment of its own.
+    /// The size of an ordinary segment in bytes. It is a little over 1 MiB, so that four body chunks of 256 KiB fit
+    /// with their headers. A larger record gets a segment of its own.
     public static let segmentBytes = 1 << 20 + 4096
     /// The maximum number of empty segments that are kept for reuse instead of being returned to the system.
     static let sparesKept = 8
@@ -127,6 +127,8 @@ public final class VolatileSegments {
         }
     }
 
+    /// Called when the last record of a segment has been released. The active segment is refilled from its beginning,
+    /// and any other segment is closed.
     @usableFromInline
     func emptied(_ slot: Int) {
         if slot == active {
@@ -137,6 +139,8 @@ public final class VolatileSegments {
         }
     }
 
+    /// Opens a new active segment that can hold a record of `size` bytes. Closes the previous one if it has no records
+    /// left.
     @usableFromInline @inline(never)
     func makeRoom(_ size: Int) {
         let previous = active
@@ -145,6 +149,7 @@ public final class VolatileSegments {
     }
 
     /// Whether less than a quarter of the record's segment is still in use, so that the record is worth relocating.
+    /// Always false for the two segments that are still being filled.
     public func isWorthRelocating(_ record: RecordPosition) -> Bool {
         let slot = record.segment
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
@@ -167,6 +172,7 @@ public final class VolatileSegments {
         return relocated
     }
 
+    /// The slot of the segment for relocated records. A new segment is opened if `size` more bytes do not fit.
     private func relocationSegment(for size: Int) -> Int {
         if let relocationSlot, segments[relocationSlot].used + size <= segments[relocationSlot].capacity {
             return relocationSlot
@@ -176,6 +182,7 @@ public final class VolatileSegments {
         return slot
     }
 
+    /// Creates an empty segment, from a spare if possible, and returns its slot: its index in `segments`.
     private func openSegment(capacity: Int) -> Int {
         let base: UnsafeMutableRawPointer
         if capacity == Self.segmentBytes, let spare = spares.popLast() {
@@ -189,6 +196,7 @@ public final class VolatileSegments {
         return slot
     }
 
+    /// Appends an unused slot to `segments` and returns its index. Doubles the table first if it is full.
     private func newSlot() -> Int {
         if slotCount == slotCapacity {
             let largerTable = UnsafeMutablePointer<Segment>.allocate(capacity: slotCapacity * 2)
@@ -203,6 +211,8 @@ public final class VolatileSegments {
         return slotCount - 1
     }
 
+    /// Frees a segment's slot. Its memory is kept as a spare if it has the ordinary size and there are not enough
+    /// spares. Otherwise it is returned to the system.
     private func close(_ slot: Int) {
         guard let base = segments[slot].base else { return }
         if segments[slot].capacity == Self.segmentBytes, spares.count < Self.sparesKept {

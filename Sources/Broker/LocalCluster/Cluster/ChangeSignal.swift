@@ -3,6 +3,7 @@ internal import Synchronization
 /// Wakes the tasks that wait for a condition, so that they check it again.
 final class ChangeSignal: Sendable {
     private struct State {
+        /// How often `fire` has been called.
         var version: UInt64 = 0
         var waiting: [CheckedContinuation<Void, Never>] = []
     }
@@ -46,18 +47,22 @@ final class AsyncLock: Sendable {
 
     private let state = Mutex(State())
 
+    /// Waits until the lock is free, and acquires it.
     func enter() async {
         await withCheckedContinuation { continuation in
             let isFree = state.withLock { state in
-                let wasFree = !state.isTaken
-                if !wasFree { state.waiting.append(continuation) }
+                if state.isTaken {
+                    state.waiting.append(continuation)
+                    return false
+                }
                 state.isTaken = true
-                return wasFree
+                return true
             }
             if isFree { continuation.resume() }
         }
     }
 
+    /// Releases the lock.
     func leave() {
         let next = state.withLock { state -> CheckedContinuation<Void, Never>? in
             // The lock passes directly to the next task, so it stays taken.

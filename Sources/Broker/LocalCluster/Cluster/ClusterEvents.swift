@@ -12,7 +12,8 @@ final class ClusterEvents: Sendable {
     /// The current time on the monotonic clock that all nodes share.
     static var now: Instant { Instant(nanoseconds: DispatchTime.now().uptimeNanoseconds) }
 
-    /// Records an event that happens now.
+    /// Records an event that happens now. `isInjected` means that a user caused it on purpose, which is always the case
+    /// if there is a `fault`.
     func record(
         _ kind: ClusterTimeline.Event.Kind, _ node: String, fault: Fault? = nil, isInjected: Bool = false,
         text: String = ""

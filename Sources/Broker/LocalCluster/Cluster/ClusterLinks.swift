@@ -13,7 +13,9 @@ final class ClusterLinks: Sendable {
 
     private struct State {
         var links: [Link]
+        /// Whether each node has started and not ended, at the index of its number minus 1.
         var isAlive: [Bool]
+        /// The number that was given to the most recent opening of any link (see `PeerInbox.Parcel.Content.opened`).
         var lastOpening: UInt64 = 0
     }
 
@@ -24,9 +26,11 @@ final class ClusterLinks: Sendable {
     init(_ inboxes: [PeerInbox]) {
         self.inboxes = inboxes
         let count = UInt32(inboxes.count)
-        let pairs = (1...count).flatMap { low in (low..<count).map { (low, $0 + 1) } }
-        state = Mutex(
-            State(links: pairs.map { Link(ends: $0) }, isAlive: Array(repeating: false, count: inboxes.count)))
+        var links: [Link] = []
+        for low in 1...count {
+            for high in 1...count where low < high { links.append(Link(ends: (low: low, high: high))) }
+        }
+        state = Mutex(State(links: links, isAlive: Array(repeating: false, count: inboxes.count)))
     }
 
     var all: [Link] { state.withLock { $0.links } }
@@ -44,25 +48,27 @@ final class ClusterLinks: Sendable {
         }
     }
 
-    /// Records that a node has ended, and closes its links, so that the other nodes see it at once. `inOrder` is true
-    /// if the node was shut down gracefully.
-    func ended(_ number: UInt32, inOrder: Bool = false) {
+    /// Records that a node has ended, and closes its links, so that the other nodes see it at once. Parcels that still
+    /// wait for the node are dropped.
+    func ended(_ number: UInt32, isGraceful: Bool = false) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = false
-            for index in state.links.indices { updateOpenState(index, &state, stopped: inOrder ? number : nil) }
+            for index in state.links.indices { updateOpenState(index, &state, stopped: isGraceful ? number : nil) }
         }
         inboxes[Int(number) - 1].clear()
     }
 
     // MARK: Faults
 
-    /// Cuts, slows or heals the links that match.
-    func change(_ matches: (Link) -> Bool, _ body: (inout Link) -> Void) {
+    /// Cuts, slows or heals each link that matches: lets `modify` set its `isCut` and `delay`, and then applies the new
+    /// values to the inboxes at its ends.
+    func change(where matches: (Link) -> Bool, _ modify: (inout Link) -> Void) {
         state.withLock { state in
             for index in state.links.indices where matches(state.links[index]) {
                 let previousDelay = state.links[index].delay
-                body(&state.links[index])
+                modify(&state.links[index])
                 let link = state.links[index]
+                // A closed link gets its delay when it opens.
                 if link.isOpen, link.delay != previousDelay {
                     PeerInbox.delay(linkEnd(link.ends.low), linkEnd(link.ends.high), by: link.delay)
                 }
@@ -82,7 +88,8 @@ final class ClusterLinks: Sendable {
         }
     }
 
-    /// Opens the link if both nodes run and it is not cut; closes it otherwise.
+    /// Opens the link at `index` if both nodes run and it is not cut; closes it otherwise. `stopped` is the node that
+    /// has just been shut down gracefully, if any; what it has sent still arrives.
     private func updateOpenState(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
         let link = state.links[index]
         let areBothAlive = state.isAlive[Int(link.ends.low) - 1] && state.isAlive[Int(link.ends.high) - 1]
@@ -96,7 +103,8 @@ final class ClusterLinks: Sendable {
 
     private func close(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
         state.links[index].isOpen = false
-        PeerInbox.close(linkEnd(state.links[index].ends.low), linkEnd(state.links[index].ends.high), stopped: stopped)
+        let ends = state.links[index].ends
+        PeerInbox.close(linkEnd(ends.low), linkEnd(ends.high), stopped: stopped)
     }
 }
 

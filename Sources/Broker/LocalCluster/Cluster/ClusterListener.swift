@@ -47,6 +47,8 @@ final class ClusterListener {
         updatePort()
     }
 
+    /// Opens the port if there is a driver, and closes it if there is none. While an attempt to open is under way, this
+    /// does nothing: `finishOpening` deals with any change.
     private func updatePort() {
         if let driver, channel == nil, !isOpening { return open(driver) }
         guard driver == nil, let openChannel = channel else { return }
@@ -60,13 +62,12 @@ final class ClusterListener {
         let host = port.reserved.host
         let number = port.reserved.port
         let listener = NIOLoopBound(self, eventLoop: eventLoop)
-        AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver).hop(to: eventLoop).whenComplete {
-            result in
-            listener.value.opened(result, for: driver)
-        }
+        let boundChannel = AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver)
+        boundChannel.hop(to: eventLoop).whenComplete { result in listener.value.finishOpening(result, for: driver) }
     }
 
-    private func opened(_ result: Result<any NIOCore.Channel, any Error>, for openingDriver: NodeDriver) {
+    /// Called when an attempt to open the port for `openingDriver` has ended. A failed attempt is retried later.
+    private func finishOpening(_ result: Result<any NIOCore.Channel, any Error>, for openingDriver: NodeDriver) {
         isOpening = false
         switch result {
         case .success(let channel):

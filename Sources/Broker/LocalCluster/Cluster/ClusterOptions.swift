@@ -42,8 +42,9 @@ package struct ClusterOptions: Sendable {
 extension ClusterOptions {
     /// Reserves the ports of the node with this zero-based index. Throws `ListenError` if a port is taken.
     func reservePorts(of index: Int) throws -> [NodePort] {
-        func reserve(_ first: Int) throws -> ReservedPort {
-            try ReservedPort(host: host, port: first == 0 ? 0 : first + index)
+        func reserve(_ firstNodePort: Int) throws -> ReservedPort {
+            let wantsAnyFreePort = firstNodePort == 0
+            return try ReservedPort(host: host, port: wantsAnyFreePort ? 0 : firstNodePort + index)
         }
         var ports: [NodePort] = []
         if let port { ports.append(NodePort(reserved: try reserve(port), tls: nil)) }
@@ -69,7 +70,7 @@ struct LocalNodeSettings: @unchecked Sendable {
         return configuration
     }
 
-    /// A node's own directory.
+    /// The data options of a node: those of the cluster, with the node's own subdirectory as the path.
     func data(of number: UInt32) -> DataOptions {
         DataOptions(path: directory.path(of: directoryName(of: number)), sync: data.sync, salvages: data.salvages)
     }

@@ -18,6 +18,8 @@ final class LinkEnds: ClusterTransport {
         openings = Array(repeating: 0, count: inboxes.count)
     }
 
+    /// Puts bytes into a peer's inbox. They are lost if the link is closed. If too many bytes already wait there, the
+    /// link is reset.
     func send(_ bytes: UnsafeRawBufferPointer, to peer: UInt32) {
         let index = Int(peer) - 1
         let outcome = inboxes[index].post(

@@ -45,12 +45,13 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     // Only touched on the loop.
     private var driver: NodeDriver?
     private let listeners: [ClusterListener]
+    /// Runs a tick when the next parcel on a slowed link is due.
     private var deliveryAlarm: Scheduled<Void>?
 
-    /// Called on the event loop with the old and the new state after each update of `state`. It is not called when the
-    /// node is paused.
+    /// Called on the event loop with the old and the new state after each update of `state`, except for the change to
+    /// `paused`.
     var changed: @Sendable (_ before: View, _ now: View) -> Void = { _, _ in }
-    /// Called once when the disk of its node fails.
+    /// Called once if the node's disk fails.
     var diskFailed: @Sendable (StorageError) -> Void = { _ in }
 
     init(_ number: UInt32, name: String, ports: [NodePort], settings: LocalNodeSettings) {
@@ -63,10 +64,11 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         for listener in listeners { listener.changed = { [unowned self] in listenersChanged() } }
     }
 
+    /// Called when an AMQP port was opened or closed, or could not be opened.
     private func listenersChanged() {
-        update {
-            $0.isListening = listeners.allSatisfy(\.isOpen)
-            $0.listenFailure = listeners.compactMap(\.failure).first
+        update { view in
+            view.isListening = listeners.allSatisfy(\.isOpen)
+            view.listenFailure = listeners.compactMap(\.failure).first
         }
     }
 
@@ -78,6 +80,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     /// The node's current state.
     var state: View { view.withLock { $0 } }
 
+    /// Changes the state that other threads see, and then calls `changed` outside the lock.
     private func update(_ body: (inout View) -> Void) {
         let (before, now) = view.withLock { view in
             let before = view
@@ -94,7 +97,8 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
 
     // MARK: Starting and ending
 
-    /// Starts the node from its directory. Throws `StorageError` if the directory cannot be used or read.
+    /// Starts the node from its directory, opens its links, and returns what was recovered from its journal. Throws
+    /// `StorageError` if the directory cannot be used or read.
     func start(
         _ links: ClusterLinks, _ inboxes: [PeerInbox], progress: @escaping @Sendable (DataDirectory.Progress) -> Void
     ) async throws -> RecoverySummary? {
@@ -103,23 +107,27 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         return summary
     }
 
+    /// Creates a driver that is connected to the other nodes, and starts the node in it. Runs on the event loop.
     private func startDriver(
         _ links: ClusterLinks, _ inboxes: [PeerInbox], _ progress: (DataDirectory.Progress) -> Void
     ) throws -> RecoverySummary? {
         let driver = NodeDriver(eventLoop: eventLoop)
         let ends = LinkEnds(number, inboxes, links) { [unowned driver] in driver.now }
+        // Each tick begins by passing the node what its peers have sent.
         driver.beforeTick = { [unowned self, ends] node, now in
-            if let nextArrival = ends.deliver(to: node, now: now) { deliverLater(at: nextArrival) }
+            if let nextArrival = ends.deliver(to: node, now: now) { scheduleDelivery(at: nextArrival) }
         }
         driver.afterTick = { [unowned self] node in updateServingState(at: node) }
+        let membership: (_ incarnation: UInt64) -> ClusterConfiguration = { [self] incarnation in
+            var cluster = ClusterConfiguration(
+                node: number, names: settings.names, incarnation: incarnation, transport: ends)
+            cluster.recorder = recorder
+            return cluster
+        }
         let summary = try driver.start(
-            settings.configuration(of: number), data: settings.data(of: number),
-            membership: { [self] incarnation in
-                var cluster = ClusterConfiguration(
-                    node: number, names: settings.names, incarnation: incarnation, transport: ends)
-                cluster.recorder = recorder
-                return cluster
-            }, isJournalGone: try settings.hasLostJournal(number), progress: progress)
+            settings.configuration(of: number), data: settings.data(of: number), membership: membership,
+            isJournalGone: try settings.hasLostJournal(number), progress: progress)
+        // After a restart, keep recording the queues that were watched before.
         recorder.watch(watched.withLock { $0 }, in: driver.node)
         self.driver = driver
         update { $0.phase = .running }
@@ -135,14 +143,16 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         }
     }
 
-    private func deliverLater(at moment: Instant) {
+    /// Schedules a tick for the moment when a delayed parcel is due, replacing any that was scheduled before.
+    private func scheduleDelivery(at moment: Instant) {
         deliveryAlarm?.cancel()
         deliveryAlarm = eventLoop.scheduleTask(deadline: .uptimeNanoseconds(moment.nanoseconds)) { [self] in
             driver?.tick()
         }
     }
 
-    /// Runs after each tick, and keeps the AMQP ports open only while the node serves.
+    /// Runs after each tick. Copies into `state` whether the node serves and whether it is in a minority, and keeps the
+    /// AMQP ports open only while it serves.
     private func updateServingState(at node: Node) {
         let isServing = node.isServing
         let isInMinority = node.isInMinority
@@ -156,45 +166,52 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         }
     }
 
-    /// Crashes the node as `NodeDriver.crash` does, even while it is paused. Returns its files.
+    /// Crashes the node as `NodeDriver.crash` does, even while it is paused. Returns its files, which the caller must
+    /// close off the event loop; nil if the node was dead already.
     func crash() async -> FileStorage? {
         await onLoop(leavesPause: true) { [self] in
             listen(for: nil)
             let files = driver?.crash()
-            markDead(inOrder: false)
+            markDead(isGraceful: false)
             return files
         }
     }
 
-    /// Shuts the node down: clients are told, and all writes reach the disk.
+    /// Shuts the node down gracefully, resuming it first if it is paused. Clients are told, and all writes reach the
+    /// disk.
     func stop() async throws {
         if state.phase == .paused { await resume() }
         await onLoop { [self] in listen(for: nil) }
-        if let driver = await onLoop({ [self] in driver }) { try await driver.stop() }
+        let runningDriver = await onLoop { [self] in driver }
+        if let runningDriver { try await runningDriver.stop() }
         await onLoop { [self] in
             driver?.beforeTick = nil
             driver?.afterTick = nil
-            markDead(inOrder: true)
+            markDead(isGraceful: true)
         }
     }
 
-    private func markDead(inOrder: Bool) {
+    /// Drops the driver, resets `state` to that of a dead node, and answers all pending requests with nil. Only the
+    /// reason why a port could not be opened is kept, so that it can still be reported.
+    private func markDead(isGraceful: Bool) {
         driver = nil
         deliveryAlarm?.cancel()
         update { view in
             let failure = view.listenFailure
             view = View()
             view.listenFailure = failure
-            view.wasStopped = inOrder
+            view.wasStopped = isGraceful
         }
         pendingRequests.giveUp()
     }
 
     // MARK: Pausing
 
-    /// Freezes the node's loop, as SIGSTOP freezes a process.
+    /// Freezes the node's loop, as SIGSTOP freezes a process. Returns when the loop has stopped working; pending
+    /// requests are answered with nil.
     func pause() async {
         await withCheckedContinuation { continuation in
+            // Both steps are under the lock, so that `onLoop` never queues work behind the block that holds the loop.
             view.withLock { view in
                 view.phase = .paused
                 eventLoop.execute { [self] in
@@ -241,6 +258,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         await onLoop { [self] in recorder.watch(queues, in: driver?.node) }
     }
 
+    /// Runs work with the node on its event loop. The work gets nil if the node is dead.
     func perform(_ work: @escaping @Sendable (Node?) -> Void) {
         eventLoop.execute { [self] in
             guard let driver else { return work(nil) }

@@ -3,7 +3,7 @@ internal import Foundation
 /// Blocks the thread of a paused node. The thread runs only the steps given to `run`, until one of them resumes it.
 final class PauseGate: @unchecked Sendable {
     private let condition = NSCondition()
-    /// Guarded by the condition. A step returns whether the thread may resume.
+    /// The steps that wait to run, guarded by `condition`. A step returns whether the thread may resume.
     private var steps: [() -> Bool] = []
 
     /// Blocks the calling thread until a step resumes it.
@@ -25,7 +25,7 @@ final class PauseGate: @unchecked Sendable {
         }
     }
 
-    /// Runs one step on the blocked thread.
+    /// Queues a step for the blocked thread and returns at once. The step returns true to let the thread resume.
     func run(_ step: @escaping @Sendable () -> Bool) {
         condition.lock()
         steps.append(step)

@@ -43,7 +43,7 @@ final class PeerInbox: Sendable {
         var byteCount = 0
         /// The number of the opening; 0 while the link is closed.
         var opening: UInt64 = 0
-        /// Extra time that each parcel takes, nanoseconds.
+        /// The injected delay of each parcel, in nanoseconds.
         var delay: UInt64 = 0
         /// When the last parcel is due. Later parcels must not overtake it when the delay shrinks.
         var lastDue: UInt64 = 0
@@ -51,7 +51,8 @@ final class PeerInbox: Sendable {
 
     fileprivate struct State {
         var lanes: [Lane]
-        var isWakeDue = false
+        /// Whether the loop has been woken and has not dequeued yet.
+        var isWakePending = false
     }
 
     private let state: Mutex<State>
@@ -65,19 +66,22 @@ final class PeerInbox: Sendable {
         self.wake = wake
     }
 
-    /// Posts bytes from a node. They are dropped unless `opening` is the number of the link's current opening.
+    /// Queues bytes in the sender's lane, to arrive after the link's delay, and wakes the loop if necessary. The bytes
+    /// are dropped if the lane is full, or if `opening` is not the number of the link's current opening. `now` is in
+    /// nanoseconds.
     func post(_ bytes: UnsafeRawBufferPointer, from sender: UInt32, opening: UInt64, now: UInt64) -> Outcome {
         let copy = Array(bytes)
         let (outcome, mustWake): (Outcome, Bool) = state.withLock { state in
             let lane = Int(sender) - 1
-            guard opening != 0, state.lanes[lane].opening == opening else { return (.lost, false) }
+            let isCurrentOpening = opening != 0 && state.lanes[lane].opening == opening
+            guard isCurrentOpening else { return (.lost, false) }
             // A single parcel may exceed the limit: only the bytes before it count.
             guard state.lanes[lane].byteCount < Self.maxLaneBytes else { return (.full, false) }
             let due = max(state.lanes[lane].lastDue, now &+ state.lanes[lane].delay)
             state.lanes[lane].lastDue = due
             state.lanes[lane].byteCount += copy.count
             state.lanes[lane].parcels.append(Parcel(from: sender, content: .bytes(copy), due: due))
-            return (.taken, state.takeWake())
+            return (.taken, state.claimWakeUp())
         }
         if mustWake { wake() }
         return outcome
@@ -87,8 +91,8 @@ final class PeerInbox: Sendable {
     /// parcels.
     func dequeue(now: UInt64) -> (parcels: [Parcel], next: UInt64?) {
         state.withLock { state in
-            guard state.isWakeDue || state.lanes.contains(where: { !$0.parcels.isEmpty }) else { return ([], nil) }
-            state.isWakeDue = false
+            guard state.isWakePending || state.lanes.contains(where: { !$0.parcels.isEmpty }) else { return ([], nil) }
+            state.isWakePending = false
             var dueParcels: [Parcel] = []
             var nextArrival: UInt64?
             for index in state.lanes.indices where !state.lanes[index].parcels.isEmpty {
@@ -116,7 +120,8 @@ final class PeerInbox: Sendable {
     /// down gracefully, if any. What it has sent is delivered before the other node is notified.
     static func close(_ one: LinkEnd, _ other: LinkEnd, stopped: UInt32? = nil) {
         change(one, other) { lane, peer in
-            guard lane.opening != 0 else { return }
+            let isOpen = lane.opening != 0
+            guard isOpen else { return }
             if peer == stopped {
                 lane.opening = 0
                 lane.parcels.append(Parcel(from: peer, content: .stopped, due: 0))
@@ -131,7 +136,7 @@ final class PeerInbox: Sendable {
     func clear() {
         state.withLock { state in
             for index in state.lanes.indices { state.lanes[index] = Lane() }
-            state.isWakeDue = false
+            state.isWakePending = false
         }
     }
 
@@ -140,8 +145,9 @@ final class PeerInbox: Sendable {
         change(one, other) { lane, _ in lane.delay = nanoseconds }
     }
 
-    /// Changes both directions of a link together. The lower node number is locked first, so that two changes cannot
-    /// deadlock.
+    /// Changes both directions of a link together, and wakes both nodes. `body` is called for each direction with its
+    /// lane and the number of the node that sends on it. The inbox of the lower node number is locked first, so that
+    /// two changes cannot deadlock.
     private static func change(
         _ one: LinkEnd, _ other: LinkEnd, _ body: (inout Lane, _ peer: UInt32) -> Void
     ) {
@@ -151,9 +157,9 @@ final class PeerInbox: Sendable {
             let wakeHigh = highInbox.state.withLock { highState in
                 body(&highState.lanes[Int(lowNode) - 1], lowNode)
                 body(&lowState.lanes[Int(highNode) - 1], highNode)
-                return highState.takeWake()
+                return highState.claimWakeUp()
             }
-            return (lowState.takeWake(), wakeHigh)
+            return (lowState.claimWakeUp(), wakeHigh)
         }
         if wakeLow { lowInbox.wake() }
         if wakeHigh { highInbox.wake() }
@@ -174,8 +180,8 @@ extension PeerInbox.Lane {
 
 extension PeerInbox.State {
     /// Returns whether the caller must wake the event loop, and records that a wake-up is pending.
-    fileprivate mutating func takeWake() -> Bool {
-        defer { isWakeDue = true }
-        return !isWakeDue
+    fileprivate mutating func claimWakeUp() -> Bool {
+        defer { isWakePending = true }
+        return !isWakePending
     }
 }

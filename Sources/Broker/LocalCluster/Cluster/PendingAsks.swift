@@ -5,6 +5,7 @@ internal import Synchronization
 final class PendingAsks: Sendable {
     private struct State {
         var lastNumber: UInt64 = 0
+        /// For each request, by its number, a closure that answers it with nil.
         var pending: [UInt64: @Sendable () -> Void] = [:]
     }
 
@@ -25,7 +26,7 @@ final class PendingAsks: Sendable {
         }
     }
 
-    /// Answers all pending requests with nil.
+    /// Answers all pending requests with nil, oldest first.
     func giveUp() {
         let pending = state.withLock { state in
             defer { state.pending = [:] }

@@ -26,18 +26,18 @@ package final class ReservedPort: Sendable {
         }
         let descriptor = Self.makeStreamSocket(for: address)
         guard descriptor >= 0 else { throw listenError(errno) }
-        var yes: Int32 = 1
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+        var enabled: Int32 = 1
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &enabled, socklen_t(MemoryLayout<Int32>.size))
         let bindResult = address.withSockAddr { bind(descriptor, $0, socklen_t($1)) }
-        guard bindResult == 0, let number = Self.port(of: descriptor) else {
+        guard bindResult == 0, let boundPort = Self.port(of: descriptor) else {
             let code = errno
             closeSocket(descriptor)
             throw listenError(code)
         }
         socket = descriptor
         self.host = address.ipAddress ?? host
-        self.port = number
+        self.port = boundPort
     }
 
     /// Returns the descriptor of a new TCP socket, or -1 with `errno` set.
@@ -56,8 +56,8 @@ package final class ReservedPort: Sendable {
     private static func port(of socket: Int32) -> Int? {
         var storage = sockaddr_storage()
         var size = socklen_t(MemoryLayout<sockaddr_storage>.size)
-        let result = withUnsafeMutablePointer(to: &storage) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(socket, $0, &size) }
+        let result = withUnsafeMutablePointer(to: &storage) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in getsockname(socket, address, &size) }
         }
         guard result == 0 else { return nil }
         // IPv4 and IPv6 addresses both hold the port after the two bytes of the address family.
@@ -65,6 +65,7 @@ package final class ReservedPort: Sendable {
     }
 }
 
+/// Calls the system's `socket`, which the property of the same name hides inside `ReservedPort`.
 private func makeSocket(_ family: Int32, _ kind: Int32) -> Int32 { socket(family, kind, 0) }
 
 private func closeSocket(_ socket: Int32) { _ = close(socket) }

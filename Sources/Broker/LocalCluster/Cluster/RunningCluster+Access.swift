@@ -4,7 +4,7 @@ internal import WarrenManagementModel
 
 /// What a node's management endpoint knows of the other nodes.
 extension RunningCluster: ClusterAccess {
-    /// All nodes in their order.
+    /// The nodes in order, each with its event loop, whether it can answer requests, and its open AMQP ports.
     package var members: [ClusterMemberAccess] {
         nodes.map { node in
             let state = node.state

@@ -7,6 +7,7 @@ extension RunningCluster: FaultInjecting {
     /// The faults that are active now.
     package func faults() async throws(EndpointError) -> FaultState { faultState }
 
+    /// The state of each node, and whether each link is cut or slowed.
     var faultState: FaultState {
         FaultState(
             nodes: nodes.map { FaultState.Node(name: $0.name, state: $0.state.nodeState) },
@@ -38,6 +39,8 @@ extension RunningCluster: FaultInjecting {
         return node
     }
 
+    /// Applies a fault to a node and records it in the timeline. Refuses a fault that does not fit the node's state,
+    /// such as pausing a dead node.
     private func inject(_ fault: NodeFault, into node: LocalNode) async throws(EndpointError) {
         let phase = node.state.phase
         func refuse(_ reason: String) -> EndpointError { .refused("\(fault.rawValue) \(node.name)", reason: reason) }
@@ -53,34 +56,38 @@ extension RunningCluster: FaultInjecting {
             if phase == .paused { throw refuse("it is paused already") }
             timeline.record(.nodeDown, node.name, fault: .node(node.name, fault), text: "paused")
             await node.pause()
+            // `pause` does not call `LocalNode.changed`, so wake the waiting tasks here.
             changes.fire()
         case .resume:
             if phase != .paused { throw refuse(phase == .dead ? "it is dead; restart it" : "it is not paused") }
             timeline.record(.nodeUp, node.name, fault: .node(node.name, fault), text: "goes on")
             await node.resume()
         case .isolate:
-            links.change({ $0.has(node.number) }, { $0.isCut = true })
+            links.change(where: { $0.has(node.number) }) { link in link.isCut = true }
             timeline.record(.cut, node.name, fault: .node(node.name, fault))
         case .heal:
-            links.change({ $0.has(node.number) }, { $0.heal() })
+            links.change(where: { $0.has(node.number) }) { link in link.heal() }
             timeline.record(.healed, node.name, fault: .node(node.name, fault))
         case .restart:
             try await restart(node, refuse)
         }
     }
 
+    /// Shuts a node down gracefully unless it is dead, and starts it again. `refuse` turns the text of a failure into
+    /// the error to throw.
     private func restart(_ node: LocalNode, _ refuse: (String) -> EndpointError) async throws(EndpointError) {
         do {
             if node.state.phase != .dead {
                 timeline.record(.nodeDown, node.name, fault: .node(node.name, .restart), text: "stopped")
                 try await stop(node)
             }
-            try await begin(node)
+            try await startNode(node)
         } catch {
             throw refuse("\(error)")
         }
     }
 
+    /// Cuts, slows or heals the link between two nodes, and records that in the timeline.
     private func inject(
         _ fault: LinkFault, into one: LocalNode, _ other: LocalNode
     ) throws(EndpointError) {
@@ -88,7 +95,7 @@ extension RunningCluster: FaultInjecting {
         guard one !== other else {
             throw .refused("\(fault.rawValue) the link \(linkName)", reason: "a link has two ends")
         }
-        links.change({ $0.has(one.number, other.number) }) { link in
+        links.change(where: { $0.has(one.number, other.number) }) { link in
             switch fault {
             case .cut: link.isCut = true
             case .slow: link.delay = UInt64(LinkFault.slowMilliseconds) * 1_000_000
@@ -96,8 +103,9 @@ extension RunningCluster: FaultInjecting {
             }
         }
         let text = fault == .slow ? "the link to \(other.name): slow" : "the link to \(other.name)"
-        timeline.record(
-            fault == .heal ? .healed : .cut, one.name, fault: .link(one.name, other.name, fault), text: text)
+        // The timeline has no separate kind of event for a slowed link.
+        let kind: ClusterTimeline.Event.Kind = fault == .heal ? .healed : .cut
+        timeline.record(kind, one.name, fault: .link(one.name, other.name, fault), text: text)
     }
 }
 

@@ -11,7 +11,8 @@ extension RunningCluster: TimelineRecording {
         clients.withLock { $0 = counts }
     }
 
-    /// Chooses the queues whose confirms every node records.
+    /// Chooses the queues whose confirms every node records. A queue that was already watched keeps the time at which
+    /// its recording began.
     package func watch(_ queues: [QueueID]) async throws(EndpointError) {
         guard queues.count <= ClusterTimeline.watchedMax else {
             throw .refused("the watch", reason: "at most \(ClusterTimeline.watchedMax) queues are watched")
@@ -20,8 +21,10 @@ extension RunningCluster: TimelineRecording {
         defer { watchLock.leave() }
         for node in nodes { await node.watch(queues) }
         let now = ClusterEvents.now
-        watchedSince.withLock { since in
-            since = Dictionary(queues.map { ($0, since[$0] ?? now) }, uniquingKeysWith: { first, _ in first })
+        watchedSince.withLock { startTimes in
+            var newStartTimes: [QueueID: Instant] = [:]
+            for queue in queues { newStartTimes[queue] = startTimes[queue] ?? now }
+            startTimes = newStartTimes
         }
     }
 
@@ -37,6 +40,7 @@ extension RunningCluster: TimelineRecording {
         // time yet, or a time later than `now`.
         let watchedSince = watchedSince.withLock { $0 }
         var queues: [ClusterTimeline.Queue] = []
+        // All nodes watch the same queues, so any reading can supply the list.
         let watchedQueues = readings.first?.confirms.map(\.queue) ?? []
         let views = await views(of: watchedQueues)
         for (id, description) in zip(watchedQueues, describe(watchedQueues, in: views)) {
@@ -47,28 +51,32 @@ extension RunningCluster: TimelineRecording {
             queue.dropConfirms(before: watchedSince[id] ?? now, timelineStart: start)
             queues.append(queue)
         }
+        let nodeStates = nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.nodeState) }
+        let metadataLeader = views.first(where: \.leadsMetadata)?.node
+        let events = Self.merge(timeline.since(start), readings, of: queues, metadataLeader: metadataLeader)
         return ClusterTimeline(
-            now: now.milliseconds, wallClock: wallClock,
-            nodes: nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.nodeState) }, queues: queues,
-            events: Self.merge(
-                timeline.since(start), readings, of: queues, metadataLeader: views.first(where: \.leadsMetadata)?.node),
+            now: now.milliseconds, wallClock: wallClock, nodes: nodeStates, queues: queues, events: events,
             clients: clients.withLock { $0 }?())
     }
 
+    /// The moment `seconds` before `now`, rounded down to the start of a bucket (the interval in which confirms are
+    /// counted).
     private static func startOfTimeline(seconds: Int, endingAt now: Instant) -> Instant {
-        let span = UInt64(min(max(1, seconds), ClusterTimeline.secondsMax)) * 1_000_000_000
-        return TimelineReading.start(
-            from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))
+        let allowedSeconds = min(max(1, seconds), ClusterTimeline.secondsMax)
+        // The clock may have been running for less time than was asked for.
+        let spanNanoseconds = min(UInt64(allowedSeconds) * 1_000_000_000, now.nanoseconds)
+        return TimelineReading.start(from: Instant(nanoseconds: now.nanoseconds - spanNanoseconds))
     }
 
     /// One node's view of the watched queues.
     private struct View: Sendable {
         let node: String
         let leadsMetadata: Bool
+        /// One element for each queue that was asked for; nil if the node does not know the queue.
         let queues: [ClusterTimeline.Queue?]
     }
 
-    /// The views of all serving nodes; if none serves, of all running nodes.
+    /// Asks each serving node for its view of the queues; if none serves, asks each running node.
     private func views(of ids: [QueueID]) async -> [View] {
         let runningNodes = nodes.filter { $0.state.phase == .running }
         let servingNodes = runningNodes.filter(\.state.isServing)
@@ -83,12 +91,16 @@ extension RunningCluster: TimelineRecording {
         return views
     }
 
-    /// Describes each watched queue as the best-informed node sees it.
+    /// Describes each watched queue as the best-informed node sees it. Only running nodes count as online or as the
+    /// leader. A queue that no node knows is described as a classic queue without members.
     private func describe(_ ids: [QueueID], in views: [View]) -> [ClusterTimeline.Queue] {
         let runningNodes = nodes.filter { $0.state.phase == .running }
         return ids.enumerated().map { index, id in
-            let views = views.compactMap { view in view.queues[index].map { (node: view.node, queue: $0) } }
-            let bestView = Self.bestInformed(of: views)
+            var viewsOfQueue: [(node: String, queue: ClusterTimeline.Queue)] = []
+            for view in views {
+                if let queue = view.queues[index] { viewsOfQueue.append((node: view.node, queue: queue)) }
+            }
+            let bestView = Self.bestInformed(of: viewsOfQueue)
             var queue = bestView?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
             queue.online = queue.members.filter { name in runningNodes.contains { $0.name == name } }
             if let leader = queue.leader, !queue.online.contains(leader) { queue.leader = nil }
@@ -123,7 +135,8 @@ extension RunningCluster: TimelineRecording {
         return allEvents.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 
-    /// The nodes' events in time order, each with its waiting publishes. Each loss of a leader appears only once.
+    /// The nodes' events in time order, each with the number of publishes that were waiting then. Reports of the same
+    /// loss of a leader become one event, and their numbers are added up.
     private static func mergeReports(
         in readings: [TimelineReading], of queues: [ClusterTimeline.Queue], metadataLeader: String?
     ) -> [(event: ClusterTimeline.Event, waiting: Int)] {
@@ -136,11 +149,13 @@ extension RunningCluster: TimelineRecording {
             if event.kind == .leaderLost {
                 // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
                 // and no election followed.
-                let currentLeader = event.queue == nil ? metadataLeader : leader(ofQueueIn: event, among: queues)
+                let isAboutMetadata = event.queue == nil
+                let currentLeader = isAboutMetadata ? metadataLeader : leader(ofQueueIn: event, among: queues)
                 let didElectionFollow = reports[index...].contains {
                     $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
                 }
-                if currentLeader == event.node, !didElectionFollow { continue }
+                let reportedLeader = event.node
+                if currentLeader == reportedLeader, !didElectionFollow { continue }
             }
             let sameLossIndex = mergedReports.lastIndex { isSameLeaderLoss($0.event, event) }
             if let sameLossIndex {
@@ -152,6 +167,7 @@ extension RunningCluster: TimelineRecording {
         return mergedReports
     }
 
+    /// The current leader of the queue that an event is about; nil if the queue has none or is not among `queues`.
     private static func leader(ofQueueIn event: ClusterTimeline.Event, among queues: [ClusterTimeline.Queue]) -> String?
     {
         queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
@@ -212,7 +228,8 @@ extension ClusterTimeline.Event {
 }
 
 extension ClusterTimeline.Queue {
-    /// Leaves out the time before the queue was watched, because zeros would say that nothing was confirmed.
+    /// Drops the buckets of `confirms` from before the queue was watched, because their zeros would say that nothing
+    /// was confirmed. Sets `start` to the time of the first remaining bucket.
     fileprivate mutating func dropConfirms(before watchStart: Instant, timelineStart: Instant) {
         let queueStart = max(timelineStart, TimelineReading.start(from: watchStart))
         start = queueStart.milliseconds
@@ -220,9 +237,12 @@ extension ClusterTimeline.Queue {
         confirms = Array(confirms.dropFirst(unwatchedBuckets))
     }
 
-    /// Adds the confirms of another node.
+    /// Adds one node's counts of confirms to the totals, bucket by bucket.
     fileprivate mutating func add(_ counts: [Int]) {
-        if confirms.isEmpty { return confirms = counts }
+        if confirms.isEmpty {
+            confirms = counts
+            return
+        }
         for index in confirms.indices where counts.indices.contains(index) { confirms[index] += counts[index] }
     }
 }

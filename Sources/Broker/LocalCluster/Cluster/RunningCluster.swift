@@ -26,6 +26,7 @@ package final class RunningCluster: Sendable {
     let timeline = ClusterEvents()
     /// Serializes changes to the cluster.
     let changeLock = AsyncLock()
+    /// Fires whenever a node's state changes.
     let changes = ChangeSignal()
     private let directory: ClusterDirectory
     private let temporaryDirectory: TemporaryDataDirectory?
@@ -45,6 +46,7 @@ package final class RunningCluster: Sendable {
     let watchedSince = Mutex<[QueueID: Instant]>([:])
     private let summaries = Mutex<[RecoverySummary]>([])
 
+    /// Prepares the data directory, reserves the ports and creates the nodes and their links. No node is started yet.
     private init(
         _ options: ClusterOptions, _ template: NodeConfiguration, trouble: @escaping @Sendable (String) -> Void
     ) throws {
@@ -89,11 +91,12 @@ package final class RunningCluster: Sendable {
         let cluster = try RunningCluster(options, template, trouble: trouble)
         do {
             for node in cluster.nodes {
-                cluster.watch(node)
-                try await cluster.begin(node, progress: progress)
+                cluster.subscribe(to: node)
+                try await cluster.startNode(node, progress: progress)
             }
             try cluster.checkMajority()
             try await cluster.waitUntilListening()
+            // From now on, a node whose journal is missing counts as having lost it, not as new.
             try cluster.directory.markFirstStartComplete()
         } catch {
             try? await cluster.stop()
@@ -111,24 +114,26 @@ package final class RunningCluster: Sendable {
         }
         guard let failedNode = nodes.first(where: { !$0.state.isListening }) else { return }
         if let failure = failedNode.state.listenFailure { throw failure }
+        // The node has neither open ports nor an error about them, so it is dead.
         let port = failedNode.ports[0].reserved
         throw ListenError(
             host: port.host, port: port.port, isTaken: false, reason: "the node has ended: its disk has failed")
     }
 
-    /// Throws if half of the nodes or more have lost the cluster's metadata. They cannot vote, so the others would wait
-    /// for a majority forever.
+    /// Throws if half of the nodes or more have lost the cluster's metadata. Such nodes cannot vote, so the others
+    /// would wait for a majority forever.
     private func checkMajority() throws(StorageError) {
         let damagedNodes = zip(options.names, recovered).filter { _, summary in summary.lostMetadata > 0 }
-        guard 2 * damagedNodes.count >= options.nodes else { return }
+        let isMajorityIntact = 2 * damagedNodes.count < options.nodes
+        if isMajorityIntact { return }
         let names = damagedNodes.map { name, _ in LocalNodeSettings.directoryName(name) }.joined(separator: ", ")
         throw StorageError(
-            "\(directory.path) cannot be started: a damaged node gets what the cluster has agreed upon from the others, and for "
-                + "that more than half must be whole. Restore from a copy: \(names).")
+            "\(directory.path) cannot be started: a damaged node gets what the cluster has agreed upon from the "
+                + "others, and for that more than half must be whole. Restore from a copy: \(names).")
     }
 
     /// Subscribes to a node's state changes and disk failures.
-    private func watch(_ node: LocalNode) {
+    private func subscribe(to node: LocalNode) {
         node.changed = { [unowned self, unowned node] before, now in nodeChanged(node, before, now) }
         node.diskFailed = { [weak self, unowned node] error in
             guard let self else { return }
@@ -137,8 +142,8 @@ package final class RunningCluster: Sendable {
         }
     }
 
-    /// Starts a node.
-    func begin(
+    /// Starts a node, adds what it has recovered to `recovered`, and tells the reader of `changesOfNodes`.
+    func startNode(
         _ node: LocalNode, progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws {
         let summary = try await node.start(links, inboxes, progress: progress)
@@ -151,21 +156,26 @@ package final class RunningCluster: Sendable {
         nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: false))
     }
 
+    /// Called on a node's event loop after each update of its state. Reports a new failure to open a port, updates the
+    /// timeline, and wakes the tasks that wait for a change.
     private func nodeChanged(_ node: LocalNode, _ before: LocalNode.View, _ now: LocalNode.View) {
         if let failure = now.listenFailure, failure != before.listenFailure { trouble("\(node.name): \(failure)") }
-        if !hasStopped.withLock({ $0 }), now.phase == .running {
+        let isClusterStopping = hasStopped.withLock { $0 }
+        if !isClusterStopping, now.phase == .running {
             recordInTimeline(changeOf: node, from: before, to: now)
         }
         changes.fire()
     }
 
+    /// Records that a running node has just started, has begun to serve, or has stopped serving because it is in a
+    /// minority.
     private func recordInTimeline(changeOf node: LocalNode, from before: LocalNode.View, to now: LocalNode.View) {
         if before.phase == .dead {
             timeline.record(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
         }
         if now.isServing, !before.isServing {
-            let isFirst = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
-            timeline.record(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
+            let isFirstTime = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
+            timeline.record(.nodeServing, node.name, text: isFirstTime ? "accepts clients" : "")
         }
         if before.isServing, !now.isServing, now.isInMinority { timeline.record(.minority, node.name) }
     }
@@ -217,21 +227,22 @@ package final class RunningCluster: Sendable {
         defer { changeLock.leave() }
         let wasStopped = hasStopped.withLock { exchange(&$0, with: true) }
         if wasStopped { return }
-        var failure: (any Error)?
+        // Stop every node even if one of them fails, and throw the first error at the end.
+        var firstFailure: (any Error)?
         for node in nodes {
-            do { try await stop(node) } catch { failure = failure ?? error }
+            do { try await stop(node) } catch { firstFailure = firstFailure ?? error }
         }
         for node in nodes { try? await node.group.shutdownGracefully() }
         nodeChangesContinuation.finish()
         temporaryDirectory?.remove()
-        if let failure { throw failure }
+        if let firstFailure { throw firstFailure }
     }
 
     /// Shuts a node down, unless it is dead.
     func stop(_ node: LocalNode) async throws {
         guard node.state.phase != .dead else { return }
         defer {
-            links.ended(node.number, inOrder: true)
+            links.ended(node.number, isGraceful: true)
             announceEnd(of: node)
         }
         try await node.stop()
@@ -247,6 +258,7 @@ package final class RunningCluster: Sendable {
         defer { announceEnd(of: node) }
         guard let files else { return nil }
         let tornBytes = Int.random(in: 0...Self.maxTornBytes)
+        // Closing the files blocks, so it is done on a dispatch queue.
         return await withCheckedContinuation { continuation in
             DispatchQueue.global().async {
                 do throws(StorageError) {
@@ -269,8 +281,9 @@ struct AnyNodeLoop: NodeLoop {
     let nodes: [LocalNode]
 
     private var bestNode: LocalNode? {
-        nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first(where: \.state.knowsObjects)
-            ?? nodes.first { $0.state.phase == .running }
+        if let serving = nodes.first(where: { $0.state.phase == .running && $0.state.isServing }) { return serving }
+        if let formerlyServing = nodes.first(where: \.state.knowsObjects) { return formerlyServing }
+        return nodes.first { $0.state.phase == .running }
     }
 
     func perform(_ work: @escaping @Sendable (Node?) -> Void) {

@@ -16,7 +16,10 @@ package struct BrokerPorts: Sendable {
 
     /// The ports of the management API.
     var management: [(port: Int, isEncrypted: Bool)] {
-        [http.map { ($0, false) }, https.map { ($0, true) }].compactMap { $0 }
+        var ports: [(port: Int, isEncrypted: Bool)] = []
+        if let http { ports.append((port: http, isEncrypted: false)) }
+        if let https { ports.append((port: https, isEncrypted: true)) }
+        return ports
     }
 
     /// The port for AMQP over TLS with its certificate.
@@ -25,8 +28,8 @@ package struct BrokerPorts: Sendable {
         return AMQPSPort(amqps, tls: tls)
     }
 
-    /// Adds a TLS port for each plain port, unless a TLS port is already set. Removes the plain ports if `isOnly` is
-    /// true.
+    /// Adds a TLS port for each plain port, unless a TLS port is already set. Its number is derived from RabbitMQ's
+    /// default port, not from the plain port. If `isOnly` is true, only TLS is offered, so the plain ports are removed.
     package mutating func addTLS(nodes: Int, isOnly: Bool) {
         // RabbitMQ's TLS ports are one below its plain ports. Each node of a cluster counts up from the first port, so
         // the TLS ports must begin lower to avoid overlapping the plain ports.
@@ -39,5 +42,4 @@ package struct BrokerPorts: Sendable {
             http = nil
         }
     }
-
 }

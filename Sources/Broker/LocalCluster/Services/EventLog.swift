@@ -25,6 +25,7 @@ package final class EventLog: Sendable {
     private struct Counts {
         /// How often each event was repeated since it was written.
         var repeats: [NodeEvent: Int] = [:]
+        /// How many events were not written because `maxLines` had been reached.
         var unwrittenEvents = 0
     }
 
@@ -43,7 +44,7 @@ package final class EventLog: Sendable {
         package let description: String
     }
 
-    /// Opens a file for a log, readable only by its owner.
+    /// Opens a log file for appending, readable only by its owner. A file that has grown too large is emptied first.
     /// - Throws: If the file or its directory cannot be written.
     package static func openFile(_ name: String, in folder: URL) throws(Unwritable) -> FileHandle {
         // If the directory cannot be created, `open` fails and says why.
@@ -63,17 +64,18 @@ package final class EventLog: Sendable {
     /// A log file that is larger than this is emptied when it is opened.
     private static let maxFileBytes = 4 << 20
 
-    /// Records an event of a broker.
+    /// Logs an event of a node, or only counts it if it is a repeat or if too many events have been written. The counts
+    /// are written at the end of the summary interval.
     package func record(_ event: BrokerEvent, of node: String) {
-        guard logger.logLevel <= event.level.level else { return }
+        guard logger.logLevel <= event.level.loggerLevel else { return }
         let nodeEvent = NodeEvent(event: event, node: node)
-        let (startsInterval, isNew) = count(nodeEvent)
-        if isNew { queue.async { self.write(nodeEvent) } }
+        let (startsInterval, mustWrite) = count(nodeEvent)
+        if mustWrite { queue.async { self.write(nodeEvent) } }
         if startsInterval { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
     }
 
     /// Counts an event. Returns whether it is the first of a summary interval, and whether it must be written now.
-    private func count(_ nodeEvent: NodeEvent) -> (startsInterval: Bool, isNew: Bool) {
+    private func count(_ nodeEvent: NodeEvent) -> (startsInterval: Bool, mustWrite: Bool) {
         counts.withLock { counts in
             let startsInterval = counts.repeats.isEmpty && counts.unwrittenEvents == 0
             if let count = counts.repeats[nodeEvent] {
@@ -98,9 +100,11 @@ package final class EventLog: Sendable {
     package func finish() { queue.sync { writeCounts() } }
 
     private func write(_ nodeEvent: NodeEvent, suffix: String = "") {
-        logger.log(level: nodeEvent.event.level.level, "\(nodeEvent.node): \(nodeEvent.event.text)\(suffix)")
+        logger.log(level: nodeEvent.event.level.loggerLevel, "\(nodeEvent.node): \(nodeEvent.event.text)\(suffix)")
     }
 
+    /// Ends the summary interval: writes how often each event was repeated, the most frequent first, and how many
+    /// events were left out. Then counting starts afresh.
     private func writeCounts() {
         let counts = counts.withLock { counts in
             defer { counts = Counts() }
@@ -116,7 +120,7 @@ package final class EventLog: Sendable {
 }
 
 extension BrokerEvent.Level {
-    fileprivate var level: Logger.Level {
+    fileprivate var loggerLevel: Logger.Level {
         switch self {
         case .info: .info
         case .warning: .warning

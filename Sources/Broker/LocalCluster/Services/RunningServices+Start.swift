@@ -4,6 +4,9 @@ package import WarrenJournal
 package import WarrenManagementServer
 
 extension RunningServices {
+    /// The reserved HTTP ports, or the reserved HTTPS ports, of all nodes in order.
+    private typealias Reservation = (ports: [ReservedPort], isEncrypted: Bool)
+
     /// Starts a single node or a cluster, and its management API. The ports come from `ports`, and those in `options`
     /// are ignored. `trouble` is called with a message when a node fails, and `progress` while a journal is read.
     /// - Throws: `StorageError`, `ListenError` or `ManagementListenError`. Nothing is left running then.
@@ -26,17 +29,16 @@ extension RunningServices {
     }
 
     /// Reserves all management ports before any node starts, because a node that is down keeps its port.
-    private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [(
-        ports: [ReservedPort], isEncrypted: Bool
-    )] {
-        try ports.management.map {
-            (ports: try reserve($0.port, options), isEncrypted: $0.isEncrypted)
+    private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [Reservation]
+    {
+        try ports.management.map { first in
+            (ports: try reservePorts(from: first.port, options), isEncrypted: first.isEncrypted)
         }
     }
 
     /// Opens the management API of a cluster's nodes. Stops the cluster if that fails.
     private static func startManagement(
-        of cluster: RunningCluster, on reservations: [(ports: [ReservedPort], isEncrypted: Bool)],
+        of cluster: RunningCluster, on reservations: [Reservation],
         _ management: ManagementSettings, trouble: @escaping @Sendable (String) -> Void
     ) async throws -> RunningServices {
         guard !reservations.isEmpty else { return RunningServices(cluster) }
@@ -57,8 +59,9 @@ extension RunningServices {
         }
     }
 
-    /// Opens a metrics port for each node, counting up from `port`. The port of a node that is down stays open and
-    /// answers 503, which Prometheus counts as down.
+    /// Opens a metrics port for each node, counting up from `port`, and returns the services with these ports added.
+    /// With 0, each node takes any free port; with nil, nothing is opened. The port of a node that is down stays open
+    /// and answers 503, which Prometheus counts as down.
     /// - Throws: `ManagementListenError` if a port cannot be opened. The broker has stopped then.
     package func withMetrics(
         host: String, port: Int?, isEncrypted: Bool, settings: ManagementSettings
@@ -81,6 +84,7 @@ extension RunningServices {
         }
     }
 
+    /// Opens the management API of a single node. Stops the node if that fails.
     private static func startManagement(
         of broker: RunningBroker, host: String, _ ports: BrokerPorts, _ settings: ManagementSettings
     ) async throws -> RunningServices {
@@ -98,11 +102,12 @@ extension RunningServices {
         }
     }
 
-    /// Reserves a management port for each node.
-    private static func reserve(_ first: Int, _ options: ClusterOptions) throws -> [ReservedPort] {
+    /// Reserves a management port for each node, counting up from `first`. If `first` is 0, each node gets any free
+    /// port.
+    private static func reservePorts(from first: Int, _ options: ClusterOptions) throws -> [ReservedPort] {
         do {
-            return try (0..<options.nodes).map {
-                try ReservedPort(host: options.host, port: first == 0 ? 0 : first + $0)
+            return try (0..<options.nodes).map { index in
+                try ReservedPort(host: options.host, port: first == 0 ? 0 : first + index)
             }
         } catch let error as ListenError where error.isTaken {
             throw ManagementListenError(host: error.host, port: error.port, reason: "it is in use", isTaken: true)

@@ -81,9 +81,11 @@ package struct RunningServices: Sendable {
             ("prometheus", metrics.map(\.address)),
         ]
         let openListeners = listeners.filter { !$0.addresses.isEmpty }
-        return openListeners.reduce("ready") { line, listener in
-            "\(line) \(listener.name)=" + listener.addresses.map(\.bracketingHost).joined(separator: ",")
+        var line = "ready"
+        for (name, addresses) in openListeners {
+            line += " \(name)=" + addresses.map(\.bracketingHost).joined(separator: ",")
         }
+        return line
     }
 
     /// What was found in the data directories.
@@ -107,9 +109,8 @@ package struct RunningServices: Sendable {
             parts.append(damage == .gone ? "\(damage)" : "left out, because it is damaged: \(damage)")
         }
         if summary.lostMetadata > 0 {
-            parts.append(
-                "\(summary.lostMetadata) node\(summary.lostMetadata == 1 ? " gets" : "s get") what the cluster has agreed upon anew "
-                    + "from the others")
+            let nodesGet = summary.lostMetadata == 1 ? "node gets" : "nodes get"
+            parts.append("\(summary.lostMetadata) \(nodesGet) what the cluster has agreed upon anew from the others")
         }
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }

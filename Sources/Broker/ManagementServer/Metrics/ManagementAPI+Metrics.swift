@@ -21,6 +21,7 @@ extension ManagementAPI {
         return text.reply
     }
 
+    /// Collects the answering node's figures, as far as the scrape needs them, and writes them as metrics.
     private func text(of scrape: Scrape) async throws -> MetricsText {
         var figures = try await ownNode().figures(ofQueues: scrape.readsQueues, ofClients: scrape.readsClients)
         figures.node = addingProcessStatistics(to: [figures.node])[0]
@@ -37,18 +38,20 @@ extension ManagementAPI {
         }
         let metrics = try await exchangeMetrics(in: families)
         guard !metrics.isEmpty else { return }
+        // The default exchange and internal exchanges are left out.
         let exchanges = try await all(endpoint.exchanges, vhost: nil).filter { !$0.name.isEmpty && $0.internal != true }
         text.add(metrics, of: exchanges, prefix: prefix) {
             ["vhost": $0.vhost, "exchange": $0.name, "type": $0.type ?? ""]
         }
     }
 
+    /// The metrics of exchanges that belong to the requested families.
     private func exchangeMetrics(in families: [String]) async throws -> [Metric<ExchangeInfo>] {
         var metrics: [Metric<ExchangeInfo>] = []
         if families.contains("exchange_bindings") {
-            let counts = Dictionary(
-                try await endpoint.bindings(.all(vhost: nil)).map { (ObjectID(vhost: $0.vhost, name: $0.source), 1) },
-                uniquingKeysWith: +)
+            let bindings = try await endpoint.bindings(.all(vhost: nil))
+            let bindingsBySource = Dictionary(grouping: bindings) { ObjectID(vhost: $0.vhost, name: $0.source) }
+            let counts = bindingsBySource.mapValues { $0.count }
             metrics.append(Metric("exchange_bindings", "Bindings from the exchange") { counts[$0.id] ?? 0 })
         }
         if families.contains("exchange_names") { metrics.append(Metric("exchange_name", "Always 1") { _ in 1 }) }
@@ -58,6 +61,7 @@ extension ManagementAPI {
 
 /// Which metrics of a node are asked for.
 private struct Scrape {
+    /// Whether each metric is summed over all queues or clients, instead of having a line for each of them.
     var isSummed = false
     /// The requested metric families. Nil means all families, plus the metrics that belong to no family.
     var families: [String]?
@@ -69,18 +73,21 @@ private struct Scrape {
     var readsQueues: Bool { wants(All.ofQueues) || wants(All.ofPublishing) || wants(All.ofReplicas) }
     var readsClients: Bool { wants(All.ofConnections) || wants(All.ofChannels) || wants(All.ofMessages) }
 
+    /// Whether any metric of these families is requested.
     private func wants(_ all: [All.Family<some Any>]) -> Bool { !requestedMetrics(all).isEmpty }
 
     /// The metrics of the requested families. A metric that belongs to two families is returned only once.
     private func requestedMetrics<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
-        var names: Set<String> = []
+        var seenNames: Set<String> = []
         let requestedFamilies = all.filter { families?.contains($0.name) ?? true }
-        return requestedFamilies.flatMap(\.metrics).filter { names.insert($0.name).inserted }
+        return requestedFamilies.flatMap(\.metrics).filter { seenNames.insert($0.name).inserted }
     }
 
+    /// Writes the requested metrics of the node, its queues, its replicas and its clients.
     func text(of figures: NodeFigures) -> MetricsText {
         var text = MetricsText()
-        let prefix = families == nil ? "rabbitmq_" : "rabbitmq_detailed_"
+        let isDetailed = families != nil
+        let prefix = isDetailed ? "rabbitmq_detailed_" : "rabbitmq_"
         func add<Subject>(
             _ all: [All.Family<Subject>], _ subjects: [Subject], _ labels: (Subject) -> MetricsText.Labels
         ) {
@@ -94,9 +101,8 @@ private struct Scrape {
         let queues = figures.queues.filter { vhosts?.contains($0.id.vhost.exact) ?? true }
         add(All.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
         add(All.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }
-        add(All.ofReplicas, figures.replicas.filter { vhosts?.contains($0.queue.vhost.exact) ?? true }) {
-            ["vhost": $0.queue.vhost, "queue": $0.queue.name]
-        }
+        let replicas = figures.replicas.filter { vhosts?.contains($0.queue.vhost.exact) ?? true }
+        add(All.ofReplicas, replicas) { ["vhost": $0.queue.vhost, "queue": $0.queue.name] }
         // RabbitMQ's label for a connection is "channel" too.
         add(All.ofConnections, figures.connections) { ["channel": $0.name] }
         add(All.ofChannels, figures.channels) { ["channel": $0.name] }
@@ -107,7 +113,7 @@ private struct Scrape {
             ? [("", figures.overview.messageStats)]
             : figures.channels.map { ($0.name, $0.messageStats ?? MessageStats()) }
         add(All.ofMessages, counts) { ["channel": $0.channel] }
-        if families == nil {
+        if !isDetailed {
             text.add(All.totals, of: [figures], prefix: prefix) { _ in [:] }
             text.add(All.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
         }
@@ -115,6 +121,7 @@ private struct Scrape {
         return text
     }
 
+    /// Adds RabbitMQ's two info metrics. Their value is always 1, and the information is in their labels.
     private func addVersionsAndNames(of figures: NodeFigures, to text: inout MetricsText) {
         text.add([Metric("build_info", "Versions") { _ in 1 }], of: [figures.overview], prefix: "rabbitmq_") {
             [

@@ -16,7 +16,8 @@ struct Metric<Subject>: Sendable {
         self.value = value
     }
 
-    /// The name of a counter ends in "_total" (Prometheus, "Metric and label naming").
+    /// The Prometheus type, which follows from the name: only a counter ends in "_total" (Prometheus, "Metric and label
+    /// naming").
     var type: String { name.hasSuffix("_total") ? "counter" : "gauge" }
 }
 
@@ -31,9 +32,9 @@ struct MetricsText {
         _ metrics: [Metric<Subject>], of subjects: [Subject], prefix: String, labels: (Subject) -> Labels
     ) {
         guard !metrics.isEmpty else { return }
-        let encodedLabels = subjects.map { Self.write(labels($0)) }
+        let encodedLabels = subjects.map { Self.encode(labels($0)) }
         for metric in metrics {
-            let name = begin(metric, prefix)
+            let name = addHeader(metric, prefix)
             for (subject, labels) in zip(subjects, encodedLabels) {
                 if let value = metric.value(subject) { addLine(name, labels, value, metric.isInMilliseconds) }
             }
@@ -43,18 +44,20 @@ struct MetricsText {
     /// Adds one line for each metric, with the sum over the subjects.
     mutating func addSums<Subject>(_ metrics: [Metric<Subject>], of subjects: [Subject], prefix: String) {
         for metric in metrics {
-            let name = begin(metric, prefix)
-            addLine(name, [], subjects.reduce(0) { $0 &+ (metric.value($1) ?? 0) }, metric.isInMilliseconds)
+            let name = addHeader(metric, prefix)
+            let sum = subjects.reduce(0) { sum, subject in sum &+ (metric.value(subject) ?? 0) }
+            addLine(name, [], sum, metric.isInMilliseconds)
         }
     }
 
     /// Writes a metric's type and help, and returns its whole name.
-    private mutating func begin(_ metric: Metric<some Any>, _ prefix: String) -> [UInt8] {
+    private mutating func addHeader(_ metric: Metric<some Any>, _ prefix: String) -> [UInt8] {
         let name = prefix + metric.name
         bytes += "# TYPE \(name) \(metric.type)\n# HELP \(name) \(metric.help)\n".utf8
         return Array(name.utf8)
     }
 
+    /// Adds the line "name{labels} value". A value in milliseconds is converted to seconds.
     private mutating func addLine(_ name: [UInt8], _ labels: [UInt8], _ value: Int, _ isInMilliseconds: Bool) {
         bytes += name
         bytes += labels
@@ -63,7 +66,9 @@ struct MetricsText {
         bytes.append(UInt8(ascii: "\n"))
     }
 
-    private static func write(_ labels: Labels) -> [UInt8] {
+    /// Encodes labels like `{vhost="/",queue="orders"}`, with their values escaped. The result is empty if there are no
+    /// labels.
+    private static func encode(_ labels: Labels) -> [UInt8] {
         var text: [UInt8] = []
         for (name, value) in labels {
             text.append(UInt8(ascii: text.isEmpty ? "{" : ","))

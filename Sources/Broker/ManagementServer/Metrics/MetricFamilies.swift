@@ -66,6 +66,7 @@ enum MetricFamilies {
             Metric("global_messages_\(count.global)_total", count.help) { count.value($0.overview.messageStats)?.value }
         }
 
+    /// The global metrics that have no per-channel counterpart in `messageCounts`.
     private static let onlyGlobal: [Metric<NodeFigures>] = [
         Metric("global_consumers", "Consumers of the node's clients", consumers),
         Metric("global_publishers", "Open channels that have published") { $0.publishers },
@@ -78,8 +79,8 @@ enum MetricFamilies {
         },
     ]
 
-    private static let consumers: @Sendable (NodeFigures) -> Int? = {
-        $0.channels.reduce(0) { $0 + ($1.consumerCount ?? 0) }
+    private static let consumers: @Sendable (NodeFigures) -> Int? = { figures in
+        figures.channels.reduce(0) { sum, channel in sum + (channel.consumerCount ?? 0) }
     }
 
     static let ofQueues: [Family<NodeFigures.Queue>] = [

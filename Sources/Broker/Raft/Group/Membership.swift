@@ -28,10 +28,12 @@ public struct Membership: Hashable, Sendable {
         guard isValid else { return nil }
     }
 
+    /// Whether there are not too many members, both lists are sorted, and no member appears twice.
     private var isValid: Bool {
         func isAscending(_ list: [MemberID]) -> Bool { zip(list, list.dropFirst()).allSatisfy { $0 < $1 } }
-        return voters.count + learners.count <= Self.maxMembers && isAscending(voters) && isAscending(learners)
-            && !learners.contains { voters.contains($0) }
+        guard voters.count + learners.count <= Self.maxMembers else { return false }
+        guard isAscending(voters), isAscending(learners) else { return false }
+        return !learners.contains { voters.contains($0) }
     }
 
     /// The smallest number of voters that is more than half of them.

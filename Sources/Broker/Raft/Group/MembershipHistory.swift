@@ -18,16 +18,17 @@ struct MembershipHistory: Sendable {
         items.append(Item(index: index, membership: membership))
     }
 
+    /// Forgets the memberships from this log index on, because their entries were truncated. The oldest always stays.
     mutating func truncate(from index: UInt64) {
         while items.count > 1, latestIndex >= index { items.removeLast() }
     }
 
-    /// The membership in force at an index of the log.
+    /// The membership in force at an index of the log, or the oldest known one if the index is earlier than that.
     func membership(at index: UInt64) -> Membership {
         (items.last { $0.index <= index } ?? items[0]).membership
     }
 
-    /// Forgets the memberships that are needed only below this index.
+    /// Forgets the memberships that were superseded at or before this index. The one in force at the index stays.
     mutating func drop(below index: UInt64) {
         while items.count > 1, items[1].index <= index { items.removeFirst() }
     }

@@ -24,12 +24,13 @@ struct Progress: Sendable {
     var standstill: (match: UInt64, since: UInt64)?
     /// The next index to send.
     var next: UInt64
-    /// The commit index that the member knows, and the one last sent to it.
+    /// The highest commit index that the member has reported since the last `reprobe`.
     var knownCommit: UInt64 = 0
+    /// The commit index that was last sent to the member.
     var sentCommit: UInt64 = 0
-    /// Before a leader answers reads, it checks that it still leads with a numbered round of appends. These are the
-    /// latest round that the member has answered, and the latest round sent to it.
+    /// The latest leadership check (`RaftGroup.round`) that the member has answered.
     var knownRound: UInt64 = 0
+    /// The latest leadership check that was sent to the member.
     var sentRound: UInt64 = 0
     /// Whether the next probe has no entries, because it only asks what the member has.
     var isBareProbe = false
@@ -38,11 +39,11 @@ struct Progress: Sendable {
     var inflight = InflightWindow()
     /// When to retry the unanswered message; nil while no answer is awaited.
     var retryAt: UInt64?
-    /// The snapshot that is being sent, and the offset of its next piece. The transfer continues even if a newer
-    /// snapshot is taken.
+    /// The snapshot that is being sent. The transfer continues even if a newer snapshot is taken.
     var snapshot: SnapshotMark?
+    /// The offset of the snapshot's piece that the member needs next, in bytes.
     var snapshotOffset: UInt64 = 0
-    /// The end of the snapshot's bytes that have been sent.
+    /// The offset just after the last byte of the snapshot that has been sent. A reply cannot acknowledge more.
     var snapshotEnd: UInt64 = 0
     /// Whether the snapshot's next piece has been requested from the group's owner, or is on its way to the member.
     var isPieceAwaited = false
@@ -54,7 +55,8 @@ struct Progress: Sendable {
         self.next = next
     }
 
-    /// Switches to probing, to find the last index at which the member's log matches the leader's.
+    /// Switches to probing, to find the last index at which the member's log matches the leader's. Appends and snapshot
+    /// pieces in flight are forgotten. If `isBare`, the probe carries no entries.
     mutating func probe(from next: UInt64, isBare: Bool) {
         state = .probe
         self.next = next
@@ -65,15 +67,17 @@ struct Progress: Sendable {
         inflight.removeAll()
     }
 
-    /// Restarts probing after the last index known to be durable at the member, or from `next` if no such index is
-    /// known.
+    /// Starts again with an empty probe, because messages to the member may have been lost or the member may have
+    /// restarted. The commit index and the leadership check will be sent again too.
     mutating func reprobe() {
         knownCommit = 0
         sentCommit = 0
         sentRound = 0
-        probe(from: match > 0 ? match + 1 : next, isBare: true)
+        let isMatchKnown = match > 0
+        probe(from: isMatchKnown ? match + 1 : next, isBare: true)
     }
 
+    /// Switches to sending appends without waiting for replies, once the logs are known to match up to `next - 1`.
     mutating func replicate(from next: UInt64) {
         state = .replicate
         snapshot = nil
@@ -82,7 +86,7 @@ struct Progress: Sendable {
         isBareProbe = false
     }
 
-    /// Sends a snapshot from its beginning.
+    /// Switches to sending this snapshot from its beginning. The next flush asks the owner for the first piece.
     mutating func sendSnapshot(_ mark: SnapshotMark) {
         state = .snapshot
         snapshot = mark
@@ -115,7 +119,7 @@ struct InflightWindow: Sendable {
         self.bytes += bytes
     }
 
-    /// Forgets the appends that have been acknowledged.
+    /// Forgets the appends whose entries have all been acknowledged, which are those that end at or before `index`.
     mutating func free(through index: UInt64) {
         guard let oldest = items.first, oldest.lastIndex <= index else { return }
         let acknowledgedCount = items.firstIndex { $0.lastIndex > index } ?? items.count

@@ -36,14 +36,17 @@ extension RaftGroup {
         pendingWrites.removeFirst(durableCount)
         sendHeldMessages(now: now, into: &output)
         if role == .leader { advanceCommit(now: now) }
+        // A follower that has yet to acknowledge some entries tells its leader at the next flush how many are durable
+        // now.
         if isReplyOwed { isReplyDue = true }
     }
 
-    /// Adds a write to `output` with all changes to the log and the hard state since the last write.
+    /// Adds a write to `output` with all changes to the log and the hard state since the last write. The write stays in
+    /// `pendingWrites` until the owner passes its ticket to `persisted`.
     mutating func write(into output: inout RaftOutput) {
         guard hasUnwritten else { return }
         lastTicket += 1
-        let start = output.entries.count
+        let entriesStart = output.entries.count
         if let firstUnwritten, firstUnwritten <= log.last.index {
             for index in firstUnwritten...log.last.index { output.entries.append(log[index]) }
         }
@@ -55,7 +58,7 @@ extension RaftGroup {
         output.writes.append(
             RaftWrite(
                 group: id, ticket: lastTicket, hardState: hardState, firstIndex: firstIndex,
-                range: start..<output.entries.count))
+                range: entriesStart..<output.entries.count))
         pendingWrites.append(
             PendingWrite(ticket: lastTicket, firstIndex: firstIndex, lastIndex: log.last.index))
         isHardStateUnwritten = false
@@ -102,7 +105,7 @@ extension RaftGroup {
 
     // MARK: The log
 
-    /// Appends an entry of the present term.
+    /// Appends a new entry to the leader's log in the current term, and returns its position.
     mutating func append(_ kind: RaftEntry.Kind, _ payload: RaftPayload) -> LogPosition {
         let entry = RaftEntry(index: log.last.index + 1, term: term, kind: kind, payload: payload)
         append(entry)
@@ -110,6 +113,7 @@ extension RaftGroup {
         return log.last
     }
 
+    /// Adds an entry to the log in memory, to be written at the next flush. A membership takes effect at once.
     mutating func append(_ entry: RaftEntry) {
         log.append(entry)
         if firstUnwritten == nil { firstUnwritten = entry.index }
@@ -119,7 +123,8 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// Drops the entry and all later ones, and corrects what is known about their durability.
+    /// Drops the entry at `index` and all later ones. Whatever is appended at these indices afterwards is neither
+    /// durable nor verified yet, even if a pending write for the old entries completes.
     mutating func truncate(from index: UInt64) {
         log.truncate(from: index)
         memberships.truncate(from: index)
@@ -145,17 +150,18 @@ extension RaftGroup {
     mutating func apply(into output: inout RaftOutput) {
         guard appliedIndex < commitIndex, !isInstallingSnapshot, !isApplyingHeld else { return }
         let lastIndex = min(commitIndex, appliedIndex + UInt64(settings.maxApplyEntries))
-        let start = output.entries.count
+        let entriesStart = output.entries.count
         for index in appliedIndex + 1...lastIndex {
             let entry = log[index]
             output.entries.append(entry)
             if entry.kind == .membership { noteCommitted(memberships.membership(at: index), into: &output) }
         }
-        output.applies.append(RaftApply(group: id, range: start..<output.entries.count))
+        output.applies.append(RaftApply(group: id, range: entriesStart..<output.entries.count))
         appliedIndex = lastIndex
         if appliedIndex < commitIndex { needsFlush = true }
     }
 
+    /// Notifies the owner of a committed membership, and records whether this member has now applied its own addition.
     private mutating func noteCommitted(_ membership: Membership, into output: inout RaftOutput) {
         output.notices.append(RaftNotice(group: id, kind: .membership(membership)))
         if membership.contains(member) { isMemberApplied = true }

@@ -6,16 +6,22 @@ extension RaftGroup {
         case transfer
     }
 
+    /// Starts one phase of an election. A pre-vote asks the voters without changing the term. The other kinds begin a
+    /// new term, in which this member votes for itself.
     mutating func campaign(_ kind: Campaign, now: UInt64, into output: inout RaftOutput) {
-        guard mayCampaign else { return retire(now: now, into: &output) }
+        guard mayCampaign else { return announceRetirementOrStopTimer(now: now, into: &output) }
+        let isNextTermValid = term < RaftBounds.max - 1
         // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
         // does not show what this member has. The election timer is set again afterwards.
-        guard !isInstallingSnapshot, term < RaftBounds.max - 1 else { return electionDeadline = nil }
-        awaitElection(now: now)
-        // A member that stands for election no longer trusts the leader it knew.
-        if kind == .preVote { setLeader(nil, into: &output) }
+        guard !isInstallingSnapshot, isNextTermValid else {
+            electionDeadline = nil
+            return
+        }
+        scheduleNextAttempt(now: now)
         grantingVoters = []
         if kind == .preVote {
+            // A member that stands for election no longer trusts the leader it knew.
+            setLeader(nil, into: &output)
             role = .preCandidate
             sendVoteRequests(VoteRequest(isPreVote: true, isTransfer: false, last: log.last), into: &output)
             return countVote(of: member, now: now, into: &output)
@@ -28,17 +34,21 @@ extension RaftGroup {
     }
 
     /// Sets the election timer, and doubles the wait for the attempt after that.
-    private mutating func awaitElection(now: UInt64) {
+    private mutating func scheduleNextAttempt(now: UInt64) {
         armElectionTimer(electionWait, now: now)
         electionWait = min(max(electionWait, 1) * 2, settings.maxElectionTimeout)
     }
 
-    /// Makes a removed leader keep announcing that it no longer leads, until there is a new leader. This is needed if
-    /// it stepped down before it knew that a majority had learned of its removal. The others may still be waiting for
-    /// it, and it must not stand for election itself.
-    private mutating func retire(now: UInt64, into output: inout RaftOutput) {
-        guard isRetiring else { return electionDeadline = nil }
-        awaitElection(now: now)
+    /// Runs instead of an election on a member that may not stand. Normally it only stops the election timer.
+    ///
+    /// A removed leader may have stepped down before a majority learned of its removal (`isRetiring`), so the voters
+    /// may still be waiting for it. It tells them again at each timeout that it no longer leads.
+    private mutating func announceRetirementOrStopTimer(now: UInt64, into output: inout RaftOutput) {
+        guard isRetiring else {
+            electionDeadline = nil
+            return
+        }
+        scheduleNextAttempt(now: now)
         for peer in membership.voters { sendStatus(to: peer, into: &output) }
     }
 
@@ -52,7 +62,8 @@ extension RaftGroup {
         countVote(of: member, now: now, into: &output)
     }
 
-    /// Answers a request for a vote in the current term.
+    /// Answers a request for a vote in the current term (Raft §5.2). A refusal is sent at once, but a granted vote is
+    /// sent only when it is durable.
     mutating func answerVote(
         _ request: VoteRequest, from candidate: MemberID, now: UInt64, into output: inout RaftOutput
     ) {
@@ -60,6 +71,7 @@ extension RaftGroup {
         let canVoteForCandidate = vote == candidate || isVoteAvailable
         let isGranted = canVoteForCandidate && isUpToDate(request.last)
         guard isGranted else {
+            // If this member leads, a probe tells the candidate that the term already has a leader.
             if let peer = progressIndex(of: candidate) { scheduleProbe(of: peer, now: now) }
             let refusal = VoteReply(isPreVote: false, candidacy: term, isGranted: false)
             return reply(refusal, to: candidate, into: &output)
@@ -68,6 +80,7 @@ extension RaftGroup {
             vote = candidate
             isHardStateUnwritten = true
             if role == .preCandidate { role = .follower }
+            // Give the candidate a full timeout to win. A member with nothing to do at the timeout needs no timer.
             armElectionTimer(settings.electionTimeout, now: now)
             if !mayCampaign, !isRetiring { electionDeadline = nil }
         }
@@ -80,19 +93,21 @@ extension RaftGroup {
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
     ) {
-        // A candidate with a higher term rejects entries of the present term, so this member must move to that term. A
-        // candidate that is not a member must not depose a live leader, though.
+        // Adopt the candidate's term if it is higher, because the candidate would reject entries of the current term.
+        // The exception is a candidate that is not a member, which must not depose a live leader.
         if candidateTerm > term, membership.contains(candidate) || !hasLiveLeader {
             becomeFollower(term: candidateTerm, now: now, into: &output)
         }
-        // A leader that stands for election no longer leads.
+        // If the request comes from this member's own leader, that leader has stopped leading.
         if candidate == leader, candidateTerm >= term { loseLeader(now: now, into: &output) }
         let isGranted = candidateTerm >= term && !hasLiveLeader && isUpToDate(request.last)
+        // If this member leads, a probe tells the candidate that there is a leader.
         if let peer = progressIndex(of: candidate) { scheduleProbe(of: peer, now: now) }
         let answer = VoteReply(isPreVote: true, candidacy: candidateTerm + 1, isGranted: isGranted)
         reply(answer, to: candidate, into: &output)
     }
 
+    /// Counts a granted vote or pre-vote, unless it is a late answer to an earlier campaign.
     mutating func receive(
         _ reply: VoteReply, from voter: MemberID, now: UInt64, into output: inout RaftOutput
     ) {
@@ -106,6 +121,7 @@ extension RaftGroup {
         if isForCurrentCampaign { countVote(of: voter, now: now, into: &output) }
     }
 
+    /// Records a vote. With a majority, a pre-candidate starts the real election and a candidate becomes the leader.
     private mutating func countVote(of voter: MemberID, now: UInt64, into output: inout RaftOutput) {
         if !grantingVoters.contains(voter) { grantingVoters.append(voter) }
         let votes = grantingVoters.count { membership.isVoter($0) }
@@ -122,6 +138,7 @@ extension RaftGroup {
         (last.term, last.index) >= (log.last.term, log.last.index)
     }
 
+    /// Takes over after a won election: resets the state that a leader keeps, and appends the term's first entry.
     private mutating func becomeLeader(now: UInt64, into output: inout RaftOutput) {
         role = .leader
         electionDeadline = nil
@@ -147,7 +164,7 @@ extension RaftGroup {
         }
     }
 
-    /// Stops leading.
+    /// Clears the state that only a leader keeps, and fails the pending reads. The caller changes the role.
     mutating func resign(into output: inout RaftOutput) {
         progress = []
         uncommittedBytes = 0
@@ -159,7 +176,7 @@ extension RaftGroup {
 }
 
 extension RaftGroup {
-    /// Returns the index of the term's first entry.
+    /// Appends the empty entry with which a leader begins its term, and returns its index.
     private mutating func appendTermStart() -> UInt64 {
         #if PLANTED_FAULTS
             if plantedFault == .countOldTerms { return log.last.index }

@@ -1,25 +1,27 @@
 /// A follower and its leader (Raft §5.3).
 extension RaftGroup {
-    /// Handles entries from this term's leader.
+    /// Handles an append from this term's leader (Raft §5.3). If the log has the entry that precedes the new ones, they
+    /// are added and the reply follows in `flush`. Otherwise the append is refused at once.
     mutating func receive(_ append: Append, from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
         // A term has only one leader.
         guard role != .leader, leader == nil || leader == sender else { return }
         follow(sender, now: now, into: &output)
         leaderRound = max(leaderRound, append.round)
-        // The log takes no entries while a snapshot is about to replace it. The leader still gets an answer, so that it
-        // knows that this member is there.
+        // The log takes no entries while a snapshot is about to replace it. An empty append is still answered, so that
+        // the leader knows that this member is alive.
         if isInstallingSnapshot {
             if append.entries.isEmpty { isReplyDue = true }
             return
         }
         // Committed entries are known to match, because they are in the log of every later leader (Raft §5.4.3).
         verifiedIndex = max(verifiedIndex, commitIndex)
+        // An entry before the log's base needs no check: it is in the snapshot, and therefore committed.
         if append.previous.index >= log.base.index, !log.contains(append.previous) {
             // A correct leader never contradicts committed entries.
             guard append.previous.index > commitIndex else { return }
             return refuse(append, to: sender, into: &output)
         }
-        guard accept(append.entries) else { return }
+        guard mergeIntoLog(append.entries) else { return }
         advance(afterAccepting: append)
     }
 
@@ -33,6 +35,7 @@ extension RaftGroup {
             }
         #endif
         verifiedIndex = max(verifiedIndex, min(lastSentIndex, log.last.index))
+        // Entries after the verified index may be left over from another leader, so they must not be committed.
         commitIndex = max(commitIndex, min(append.commit, verifiedIndex))
         // Reply at the next flush if the append needs no write, and again when further entries become durable.
         if append.entries.isEmpty || lastSentIndex <= durableIndex { isReplyDue = true }
@@ -41,7 +44,8 @@ extension RaftGroup {
 
     /// Appends the entries that the log lacks, after removing any existing entries that conflict with them. Returns
     /// false if committed entries would have to be removed, which no correct leader asks for.
-    private mutating func accept(_ entries: [RaftEntry]) -> Bool {
+    private mutating func mergeIntoLog(_ entries: [RaftEntry]) -> Bool {
+        // The entry at the log's base is committed, so the leader's copy must have the same term.
         if let entryAtBase = entries.first(where: { $0.index == log.base.index }), entryAtBase.term != log.base.term {
             return false
         }

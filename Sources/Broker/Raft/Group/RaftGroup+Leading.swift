@@ -1,5 +1,7 @@
 /// What a leader does as time passes, and how it stops (check-quorum: thesis §6.2).
 extension RaftGroup {
+    /// Acts on each of the leader's deadlines that has passed: it steps down if a majority has been down for too long,
+    /// gives up an overdue leadership transfer, and retries the peers that have not answered.
     mutating func tickAsLeader(now: UInt64, into output: inout RaftOutput) {
         if let deadline = quorumDeadline, deadline <= now { return stepDown(now: now, into: &output) }
         if let transfer, transfer.deadline <= now {
@@ -13,8 +15,8 @@ extension RaftGroup {
         }
     }
 
-    /// Retries after a member has not answered. The leader sends an append without entries, whose reply shows what must
-    /// be resent, or it resends the current piece of a snapshot.
+    /// Makes the next flush contact a peer that has not answered in time. The peer gets the current piece of its
+    /// snapshot again, or else an empty append, whose reply shows which entries must be resent.
     private mutating func retry(_ peer: Int) {
         needsFlush = true
         progress[peer].retryAt = nil
@@ -41,8 +43,10 @@ extension RaftGroup {
     /// Stops leading without having heard of another leader, and tells all members: otherwise they would go on waiting
     /// for this leader.
     mutating func stepDown(now: UInt64, into output: inout RaftOutput) {
+        // Keep a copy, because `becomeFollower` clears `progress`.
         let peers = progress
         abortTransfer(into: &output)
+        // A removed leader cannot start an election, so it keeps announcing that it has stepped down.
         isRetiring = !mayCampaign
         becomeFollower(term: term, now: now, into: &output)
         for peer in peers where peer.isUp { sendStatus(to: peer.member, into: &output) }
@@ -58,6 +62,7 @@ extension RaftGroup {
     public mutating func read(_ context: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard reads.count < settings.maxPendingReads else { throw .overloaded }
+        // A leadership check proves nothing for a read that came after it was sent, so such a read needs a new one.
         if !isRoundUnsent {
             isRoundUnsent = true
             round += 1
@@ -68,6 +73,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
+    /// Passes the confirmed reads to the owner in order, and stops at the first one that must still wait.
     private mutating func answerReads(into output: inout RaftOutput) {
         guard !reads.isEmpty else { return }
         var answeredCount = 0
@@ -79,6 +85,7 @@ extension RaftGroup {
         reads.removeFirst(answeredCount)
     }
 
+    /// Whether a read may be answered: its index is committed, and a majority has answered its leadership check.
     private func isConfirmed(_ read: PendingRead) -> Bool {
         guard commitIndex >= read.index else { return false }
         var confirmations = isVoter ? 1 : 0
@@ -86,14 +93,15 @@ extension RaftGroup {
         return confirmations >= membership.majority
     }
 
-    /// Runs the steps that wait for entries to be committed: answering reads and completing the removal of members.
+    /// The last step of a flush, which acts on the new commit index. A leader answers reads and completes removals. A
+    /// follower notices when its leader has been removed. Any member reports its own removal to the owner.
     mutating func afterApplying(now: UInt64, into output: inout RaftOutput) {
         defer { reportOwnRemoval(into: &output) }
         if role == .leader {
             answerReads(into: &output)
             finishRemovals(now: now, into: &output)
         } else if let leader, isLeaderConfirmed, !memberships.membership(at: commitIndex).isVoter(leader) {
-            // The leader has removed itself, and stops leading as soon as the others know.
+            // The leader's removal is committed, so it is about to step down. Start the election timer.
             isLeaderConfirmed = false
             updateElectionTimer(now: now)
         }

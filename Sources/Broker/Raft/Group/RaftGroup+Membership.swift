@@ -12,22 +12,30 @@ extension RaftGroup {
         _ change: MembershipChange, now: UInt64
     ) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
+        // A leader that has removed itself is about to hand over too.
         guard transfer == nil, membership.contains(member) else { throw .transferring }
         // A second change while this leader's or an earlier leader's change is uncommitted could create two majorities
         // that do not overlap.
         guard memberships.latestIndex <= commitIndex, termStart <= commitIndex else { throw .changePending }
         guard let newMembership = membership.applying(change) else { throw .meaningless }
         if case .promote(let learner) = change {
-            guard let peer = progressIndex(of: learner), progress[peer].isUp, progress[peer].state == .replicate,
-                log.last.index - progress[peer].match <= settings.maxPromotionLag
-            else { throw .learnerBehind }
+            guard isReadyForPromotion(learner) else { throw .learnerBehind }
         }
         let position = append(.membership, RaftPayload(newMembership.encoded()))
         refreshProgress(now: now)
         return position
     }
 
-    /// Updates `progress` to match the membership. A removed member stays in `progress` until it learns of its removal.
+    /// Whether a learner is up, is receiving entries normally, and is close enough to the end of the log to vote.
+    private func isReadyForPromotion(_ learner: MemberID) -> Bool {
+        guard let peer = progressIndex(of: learner), progress[peer].isUp, progress[peer].state == .replicate else {
+            return false
+        }
+        return log.last.index - progress[peer].match <= settings.maxPromotionLag
+    }
+
+    /// Updates `progress` to match a changed membership. A removed member stays in `progress` for up to an election
+    /// timeout, so that it can learn of its removal.
     private mutating func refreshProgress(now: UInt64) {
         let membership = membership
         for peer in progress.indices {
@@ -46,12 +54,13 @@ extension RaftGroup {
                     next: log.last.index + 1))
         }
         progress.sort { $0.member < $1.member }
+        // The change may have altered which members make a majority.
         updateQuorumDeadline(now: now)
         advanceCommit(now: now)
     }
 
-    /// Forgets removed members that know of their removal or cannot be told. Stops leading if this member is the
-    /// removed one.
+    /// Once the latest membership is committed, stops tracking each removed member that knows of its removal, is down,
+    /// or has run out of time. If the leader itself was removed, it hands over to another voter.
     mutating func finishRemovals(now: UInt64, into output: inout RaftOutput) {
         guard memberships.latestIndex <= commitIndex else { return }
         let removalIndex = memberships.latestIndex
@@ -64,21 +73,23 @@ extension RaftGroup {
 
     /// Makes a removed leader step down, and asks the voter with the most entries to take over.
     private mutating func handOver(afterRemovalAt removalIndex: UInt64, now: UInt64, into output: inout RaftOutput) {
-        // This leader was removed. It keeps leading until a majority knows that the removal is committed, because that
-        // majority can then elect a new leader, which informs the remaining members.
+        // Keep leading until a majority knows that the removal is committed. That majority can then elect a new leader,
+        // which informs the remaining members.
         let informedVoters = progress.count { $0.isVoter && $0.knownCommit >= removalIndex }
         guard informedVoters >= membership.majority else { return }
         let reachableVoters = progress.filter { $0.isVoter && $0.isUp }
         let successor = reachableVoters.max { $0.match < $1.match }
         if let successor { send(.timeoutNow, to: successor.member, into: &output) }
+        // This fulfils a pending transfer to the same member, so `stepDown` must not report it as aborted.
         if successor?.member == transfer?.target { transfer = nil }
         stepDown(now: now, into: &output)
+        // A majority knows of the removal, so there is no need to keep announcing it as `stepDown` has arranged.
         isRetiring = false
         updateElectionTimer(now: now)
     }
 
-    /// Emits a `RaftNotice` of the kind `removed` once, when this member has been removed and the other members no
-    /// longer need it to tell them about the removal.
+    /// Tells the owner once, with a `removed` notice, that this member has applied its own removal. The notice waits
+    /// while the member still leads or is retiring, because the other members need it until then.
     mutating func reportOwnRemoval(into output: inout RaftOutput) {
         let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
@@ -111,18 +122,20 @@ extension RaftGroup {
         output.notices.append(RaftNotice(group: id, kind: .transferAborted(target)))
     }
 
-    /// Asks the successor to stand for election, once it has the whole log.
+    /// During a leadership transfer, asks the target to stand for election as soon as it has the whole log. The request
+    /// is sent only once.
     mutating func sendTimeoutNow(now: UInt64, into output: inout RaftOutput) {
-        guard let transfer, !transfer.isSent, let peer = progressIndex(of: transfer.target),
-            progress[peer].isUp, progress[peer].match == log.last.index
-        else { return }
+        guard let transfer, !transfer.isSent, let peer = progressIndex(of: transfer.target) else { return }
+        let hasWholeLog = progress[peer].match == log.last.index
+        guard progress[peer].isUp, hasWholeLog else { return }
         self.transfer?.isSent = true
         send(.timeoutNow, to: transfer.target, into: &output)
     }
 
     /// Handles `timeoutNow`, with which the leader asks this member to stand for election as its successor.
     mutating func takeOver(from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
-        guard role == .follower, leader == nil || leader == sender, isVoter else { return }
+        let mayBeFromLeader = leader == nil || leader == sender
+        guard role == .follower, mayBeFromLeader, isVoter else { return }
         campaign(.transfer, now: now, into: &output)
     }
 }

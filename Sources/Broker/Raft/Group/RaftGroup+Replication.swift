@@ -2,8 +2,8 @@
 extension RaftGroup {
     /// Appends a command to the log of a leader, to be replicated at the next flush.
     ///
-    /// - Returns: Its position in the log. It is committed when an entry with this index *and term* is given out to be
-    ///   applied; another term at the index means that it is lost.
+    /// - Returns: Its position in the log. The command is committed when an entry with this index *and term* is
+    ///   given out to be applied. If that entry has another term, the command is lost.
     /// - Throws: `notLeader` if this member is not the leader; `transferring` during a transfer; `overloaded` if too
     ///   many bytes wait.
     public mutating func propose(_ payload: RaftPayload) throws(RaftRefusal) -> LogPosition {
@@ -34,6 +34,7 @@ extension RaftGroup {
         afterApplying(now: now, into: &output)
     }
 
+    /// The peer's index in `progress`; nil if it is not tracked, which is always so unless this member leads.
     func progressIndex(of peer: MemberID) -> Int? { progress.firstIndex { $0.member == peer } }
 
     /// Probes a peer again at the next flush to learn which entries it has, because it appears to be out of date.
@@ -45,25 +46,31 @@ extension RaftGroup {
 
     // MARK: Sending
 
+    /// The leader's part of a flush: sends each reachable peer what it lacks, and continues a leadership transfer.
     private mutating func replicate(now: UInt64, into output: inout RaftOutput) {
-        var batch: [RaftEntry] = []
+        var sharedBatch: [RaftEntry] = []
         for peer in progress.indices where progress[peer].isUp {
-            sendWhatIsNew(peer, batch: &batch, now: now, into: &output)
+            sendWhatIsNew(peer, batch: &sharedBatch, now: now, into: &output)
         }
+        // The loop has sent the delayed commit index if it was due, and the latest leadership check.
         if let deadline = commitUpdateDeadline, deadline <= now { commitUpdateDeadline = nil }
         isRoundUnsent = false
         sendTimeoutNow(now: now, into: &output)
     }
 
+    /// Sends a peer the entries, commit index and leadership check that it has not been sent, as far as its state and
+    /// flow control allow. `batch` lets peers at the same index share one array of entries.
     private mutating func sendWhatIsNew(
         _ peer: Int, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
     ) {
+        // A peer whose next entry has been dropped from the log needs the snapshot instead.
         if progress[peer].state != .snapshot, progress[peer].next <= log.base.index {
             progress[peer].sendSnapshot(snapshot)
         }
         switch progress[peer].state {
         case .snapshot: requestSnapshotPiece(for: peer, now: now, into: &output)
         case .probe:
+            // Only one probe is in flight at a time, but a leadership check need not wait for its reply.
             if progress[peer].isPaused { return sendIfRoundIsNew(peer, now: now, into: &output) }
             progress[peer].isPaused = true
             sendAppend(peer, isBare: progress[peer].isBareProbe, batch: &batch, now: now, into: &output)
@@ -71,6 +78,7 @@ extension RaftGroup {
             while progress[peer].next <= log.last.index, hasRoom(progress[peer].inflight) {
                 sendAppend(peer, isBare: false, batch: &batch, now: now, into: &output)
             }
+            // If no entries have carried the new commit index, send it alone once `commitUpdateDelay` has passed.
             let isCommitUpdateDue = if let commitUpdateDeadline { commitUpdateDeadline <= now } else { true }
             if progress[peer].sentCommit < commitIndex, isCommitUpdateDue {
                 sendAppend(peer, isBare: true, batch: &batch, now: now, into: &output)
@@ -113,6 +121,7 @@ extension RaftGroup {
         progress[peer].sentCommit = commitIndex
         progress[peer].sentRound = round
         progress[peer].expectAnswer(now: now, within: settings.retryInterval)
+        // Pipelining: move on without waiting for the reply. A probe does not, because it may well be refused.
         if let last = entries.last, progress[peer].state == .replicate {
             progress[peer].next = last.index + 1
             progress[peer].inflight.add(lastIndex: last.index, bytes: entries.reduce(0) { $0 + $1.size })
@@ -121,10 +130,12 @@ extension RaftGroup {
 
     // MARK: Replies
 
-    mutating func receive(_ reply: AppendReply, from peer: MemberID, now: UInt64) {
-        guard role == .leader, let peer = progressIndex(of: peer), reply.received <= log.last.index,
-            reply.round <= round, reply.commit <= log.last.index
-        else { return }
+    /// Handles a peer's acceptance of an append: records how far its log matches, decides what to send it next, and
+    /// commits the entries that a majority now has.
+    mutating func receive(_ reply: AppendReply, from sender: MemberID, now: UInt64) {
+        guard role == .leader, let peer = progressIndex(of: sender) else { return }
+        // A correct peer cannot know of entries or leadership checks that this leader does not have.
+        guard reply.received <= log.last.index, reply.round <= round, reply.commit <= log.last.index else { return }
         progress[peer].match = max(progress[peer].match, reply.match)
         progress[peer].knownCommit = max(progress[peer].knownCommit, reply.commit)
         progress[peer].inflight.free(through: reply.match)
@@ -133,8 +144,8 @@ extension RaftGroup {
         case .probe: progress[peer].replicate(from: next)
         case .replicate: progress[peer].next = max(progress[peer].next, next)
         case .snapshot:
-            // The peer has installed the snapshot, or did not need it.
             if progress[peer].match >= log.base.index {
+                // The peer has installed the snapshot, or did not need it.
                 progress[peer].replicate(from: next)
             } else if let sentSnapshot = progress[peer].snapshot, progress[peer].match >= sentSnapshot.position.index {
                 // The peer has installed an older snapshot, but the log has since dropped the entries after it.
@@ -145,21 +156,24 @@ extension RaftGroup {
         advanceCommit(now: now)
     }
 
-    mutating func receive(_ refusal: AppendRefusal, from peer: MemberID, now: UInt64) {
-        guard role == .leader, let peer = progressIndex(of: peer), refusal.round <= round else { return }
+    /// Handles a peer's refusal of an append: the next flush probes from an earlier index, where the logs may match.
+    mutating func receive(_ refusal: AppendRefusal, from sender: MemberID, now: UInt64) {
+        guard role == .leader, let peer = progressIndex(of: sender), refusal.round <= round else { return }
         recordReply(from: peer, round: refusal.round, now: now)
         guard !isStale(refusal, from: peer) else { return }
-        // The peer lacks entries that it has acknowledged, so its disk has lost them. Raft assumes that this never
-        // happens, but without the reset such a peer would never catch up. If the refusal is merely late, a lower
-        // `match` does no harm.
+        // If the peer refuses at an index that it has acknowledged, its disk has lost entries. Raft assumes that this
+        // never happens, but without resetting `match` such a peer would never catch up. If the refusal is merely late,
+        // a lower `match` does no harm.
         if refusal.previousIndex <= progress[peer].match { progress[peer].match = 0 }
-        let hint = log.lastPosition(through: refusal.hint.index, termAtMost: refusal.hint.term)
-        let next = min(hint.index + 1, refusal.previousIndex)
+        let lastPossibleMatch = log.lastPosition(through: refusal.hint.index, termAtMost: refusal.hint.term)
+        // Go back by at least one entry, but do not resend what the peer has acknowledged.
+        let next = min(lastPossibleMatch.index + 1, refusal.previousIndex)
         progress[peer].probe(from: max(next, progress[peer].match + 1), isBare: false)
         progress[peer].retryAt = nil
     }
 
-    /// Whether a refusal answers an append that the leader has since moved past.
+    /// Whether a refusal answers an append that no longer matters: one other than the current probe, one at an index
+    /// that the peer has since acknowledged, or any append once a snapshot is being sent.
     private func isStale(_ refusal: AppendRefusal, from peer: Int) -> Bool {
         switch progress[peer].state {
         case .probe: refusal.previousIndex != progress[peer].next - 1
@@ -179,11 +193,12 @@ extension RaftGroup {
     /// The number of the latest leadership check (see `round`) that a pending read waits for; 0 if no read is pending.
     private var awaitedRound: UInt64 { reads.last?.round ?? 0 }
 
-    /// Records a reply from a peer, and schedules a retry if more replies are expected.
+    /// Records that a peer has replied, and that it has answered the leadership check `round`. Restarts the peer's
+    /// retry timer if more replies are expected, and stops it otherwise.
     mutating func recordReply(from peer: Int, round: UInt64, now: UInt64) {
         progress[peer].knownRound = max(progress[peer].knownRound, round)
-        let isSettled = expectsNoReply(from: progress[peer])
-        progress[peer].retryAt = isSettled ? nil : now + settings.retryInterval
+        let isNothingAwaited = expectsNoReply(from: progress[peer])
+        progress[peer].retryAt = isNothingAwaited ? nil : now + settings.retryInterval
     }
 
     // MARK: Committing
@@ -203,17 +218,18 @@ extension RaftGroup {
     /// The highest index that may be committed now; `commitIndex` if there is no higher one.
     private func highestIndexOnMajority() -> UInt64 {
         let ownIndex = ownCountedIndex
-        let isOwnCounted = isVoter
         var newCommitIndex = commitIndex
-        if isOwnCounted { raiseIfOnMajority(ownIndex, own: ownIndex, best: &newCommitIndex) }
+        // The highest index on a majority is always the last durable index of some voter, so try each of those.
+        if isVoter { raiseIfOnMajority(ownIndex, own: ownIndex, best: &newCommitIndex) }
         for peer in progress where peer.isVoter {
-            raiseIfOnMajority(peer.match, own: isOwnCounted ? ownIndex : 0, best: &newCommitIndex)
+            raiseIfOnMajority(peer.match, own: ownIndex, best: &newCommitIndex)
         }
         return newCommitIndex
     }
 
+    /// Takes the newly committed entries out of `uncommittedBytes`. That figure counts only entries of this leader's
+    /// term, so the loop runs backwards and stops at the first entry of an earlier term.
     private mutating func subtractCommittedBytes(through newCommitIndex: UInt64) {
-        // `uncommittedBytes` counts only entries of this leader's term.
         for index in (commitIndex + 1...newCommitIndex).reversed() {
             let entry = log[index]
             guard entry.term == term else { break }
@@ -238,8 +254,8 @@ extension RaftGroup {
         return log.term(at: index) == term
     }
 
-    /// Raises `newCommitIndex` to `index` if a majority has that entry. `ownIndex` is the highest index that counts for
-    /// the leader.
+    /// Raises `newCommitIndex` to `index` if that entry is of the current term and is durable on a majority. The leader
+    /// counts towards the majority if it is a voter and `ownIndex`, its own last durable index, is high enough.
     private func raiseIfOnMajority(_ index: UInt64, own ownIndex: UInt64, best newCommitIndex: inout UInt64) {
         guard index > newCommitIndex, mayCommitByCounting(index) else { return }
         var replicaCount = isVoter && ownIndex >= index ? 1 : 0

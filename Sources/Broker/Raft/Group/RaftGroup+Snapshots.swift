@@ -33,12 +33,12 @@ extension RaftGroup {
         dropCovered(keeping: trailing, bytes: bytes)
     }
 
-    /// Drops the entries that the newest snapshot covers, but keeps the last `trailing` ones, up to a size of `bytes`,
-    /// for followers that are only a little behind. While a snapshot is being sent to a follower, the entries after it
-    /// are kept too, up to `RaftSettings.maxTransferEntries`: otherwise a follower that needs longer than the time
-    /// between two snapshots could never catch up.
+    /// Drops the log entries that the newest snapshot covers. `snapshotTaken` calls this method, and the owner may call
+    /// it again to free entries that were kept for a follower.
     ///
-    /// `snapshotTaken` calls this method. The owner may also call it to free entries that were kept for a follower.
+    /// The last `trailing` entries, up to a size of `bytes`, are kept for followers that are only a little behind. The
+    /// entries after an older snapshot that is still being sent are kept too, up to `RaftSettings.maxTransferEntries`.
+    /// Otherwise a follower that needs longer than the time between two snapshots could never catch up.
     public mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
         let snapshotIndex = snapshot.position.index
         // Keep the entries that have not been passed to the owner for writing yet. The stored log may have other
@@ -47,12 +47,9 @@ extension RaftGroup {
         let lastDroppableIndex = min(snapshotIndex, lastWrittenIndex)
         var lastDroppedIndex = log.index(before: lastDroppableIndex, count: trailing, bytes: bytes)
         for peer in progress {
-            guard let sentIndex = peer.snapshot?.position.index,
-                snapshotIndex - sentIndex <= settings.maxTransferEntries
-            else {
-                continue
-            }
-            lastDroppedIndex = min(lastDroppedIndex, sentIndex)
+            guard let sentIndex = peer.snapshot?.position.index else { continue }
+            let entriesToKeep = snapshotIndex - sentIndex
+            if entriesToKeep <= settings.maxTransferEntries { lastDroppedIndex = min(lastDroppedIndex, sentIndex) }
         }
         log.drop(through: lastDroppedIndex)
     }
@@ -71,7 +68,8 @@ extension RaftGroup {
                 progress[peer].standstill = nil
                 continue
             }
-            if progress[peer].standstill?.match != match { progress[peer].standstill = (match, now) }
+            let hasAdvanced = progress[peer].standstill?.match != match
+            if hasAdvanced { progress[peer].standstill = (match: match, since: now) }
             let lastProgressTime = progress[peer].standstill?.since ?? now
             if now < lastProgressTime + settings.maxStandstill { isCatchingUp = true }
         }
@@ -86,7 +84,8 @@ extension RaftGroup {
 
     // MARK: Sending
 
-    /// Asks the owner for the piece that a follower needs next.
+    /// Asks the owner to read the piece of a snapshot that a follower needs next, unless that piece is already being
+    /// read or sent. The owner answers with `supplySnapshot`.
     mutating func requestSnapshotPiece(for peer: Int, now: UInt64, into output: inout RaftOutput) {
         guard !progress[peer].isPieceAwaited, let sentSnapshot = progress[peer].snapshot else { return }
         progress[peer].isPieceAwaited = true
@@ -105,21 +104,25 @@ extension RaftGroup {
     ) {
         precondition(isLast || payload.size > 0, "a piece of a snapshot that is not the last has bytes")
         guard role == .leader, let peer = progressIndex(of: request.member), progress[peer].state == .snapshot,
-            let sentSnapshot = progress[peer].snapshot, sentSnapshot.position.index == request.index,
-            progress[peer].snapshotOffset == request.offset, progress[peer].isUp
+            let sentSnapshot = progress[peer].snapshot
         else { return }
+        let isNeededPiece =
+            sentSnapshot.position.index == request.index && progress[peer].snapshotOffset == request.offset
+        guard isNeededPiece, progress[peer].isUp else { return }
         progress[peer].snapshotEnd = max(progress[peer].snapshotEnd, request.offset + UInt64(payload.size))
+        // Restart the retry timer, which has been running while the owner read the piece.
         progress[peer].retryAt = nil
         progress[peer].expectAnswer(now: now, within: settings.retryInterval)
         let chunk = SnapshotChunk(mark: sentSnapshot, offset: request.offset, payload: payload, isLast: isLast)
         send(.snapshotChunk(chunk), to: request.member, into: &output)
     }
 
-    mutating func receive(_ reply: SnapshotReply, from peer: MemberID, now: UInt64) {
-        guard role == .leader, let peer = progressIndex(of: peer) else { return }
-        // Before a leader answers a read, it checks that it still leads with a numbered round of appends. A snapshot
-        // reply is not an answer to such a check, so pass round 0, which leaves the peer's `knownRound` unchanged.
+    /// Handles a follower's report of how much of a snapshot it has, and selects the piece for the next flush.
+    mutating func receive(_ reply: SnapshotReply, from sender: MemberID, now: UInt64) {
+        guard role == .leader, let peer = progressIndex(of: sender) else { return }
+        // A snapshot reply answers no leadership check. Round 0 leaves the peer's `knownRound` unchanged.
         recordReply(from: peer, round: 0, now: now)
+        // Ignore a reply that is about another snapshot, or that acknowledges bytes that were never sent.
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
         else { return }
@@ -137,17 +140,19 @@ extension RaftGroup {
     /// Whether all pieces of a snapshot have arrived, and the owner is still installing it.
     var isInstallingSnapshot: Bool { incomingSnapshot?.isComplete ?? false }
 
+    /// Handles a piece of a snapshot from this term's leader (Raft §7).
     mutating func receive(_ chunk: SnapshotChunk, from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
+        // A term has only one leader.
         guard role != .leader, leader == nil || leader == sender else { return }
         follow(sender, now: now, into: &output)
-        let position = chunk.mark.position
-        if position.index <= commitIndex {
+        if chunk.mark.position.index <= commitIndex {
             // The snapshot is not needed: tell the leader what this member has.
             verifiedIndex = max(verifiedIndex, commitIndex)
             isReplyDue = true
             return
         }
         if let current = incomingSnapshot, current.isComplete {
+            // No piece is accepted while the owner is installing a snapshot.
             return reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: true, into: &output)
         }
         continueTransfer(with: chunk, from: sender, into: &output)
@@ -157,18 +162,19 @@ extension RaftGroup {
     private mutating func continueTransfer(
         with chunk: SnapshotChunk, from sender: MemberID, into output: inout RaftOutput
     ) {
-        // A piece at offset 0 always restarts the transfer, because the leader may have forgotten what it sent before.
         let isSameTransfer =
             incomingSnapshot?.mark == chunk.mark && incomingSnapshot?.from == sender && incomingSnapshot?.term == term
         if chunk.offset == 0 {
+            // The first piece always restarts the transfer, because the leader may have forgotten what it sent before.
             incomingSnapshot = IncomingSnapshot(mark: chunk.mark, from: sender, term: term)
         } else if !isSameTransfer {
             // The earlier pieces of this snapshot are missing, so ask the leader to start again.
             return reply(to: sender, chunk, nextOffset: 0, isComplete: false, into: &output)
         }
         guard var current = incomingSnapshot, chunk.offset == current.nextOffset else {
-            return reply(
-                to: sender, chunk, nextOffset: incomingSnapshot?.nextOffset ?? 0, isComplete: false, into: &output)
+            // The piece is a duplicate or out of order.
+            let neededOffset = incomingSnapshot?.nextOffset ?? 0
+            return reply(to: sender, chunk, nextOffset: neededOffset, isComplete: false, into: &output)
         }
         current.nextOffset += UInt64(chunk.payload.size)
         current.isComplete = chunk.isLast
@@ -179,6 +185,7 @@ extension RaftGroup {
         reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: current.isComplete, into: &output)
     }
 
+    /// Answers `chunk` with the offset that this member needs next, and with whether it has the whole snapshot.
     private func reply(
         to sender: MemberID, _ chunk: SnapshotChunk, nextOffset: UInt64, isComplete: Bool,
         into output: inout RaftOutput
@@ -203,12 +210,14 @@ extension RaftGroup {
         }
         snapshot = mark
         if mark.membership.contains(member) { isMemberApplied = true }
+        // Everything in the snapshot is durable, committed and applied. The next flush tells the leader.
         durableIndex = max(durableIndex, index)
         verifiedIndex = max(verifiedIndex, index)
         commitIndex = max(commitIndex, index)
         appliedIndex = index
         isReplyDue = true
         isReplyOwed = true
+        // Elections were suspended during the installation, and the snapshot may have changed the membership.
         updateElectionTimer(now: now)
     }
 
@@ -226,6 +235,7 @@ extension RaftGroup {
 
     /// Discards the whole log, because it contradicts an installed snapshot or is too short (Raft §7).
     private mutating func replaceLog(with mark: SnapshotMark) {
+        // Truncate first, so that neither `durableIndex` nor a pending write counts the discarded entries.
         truncate(from: log.base.index + 1)
         log.reset(to: mark.position)
         memberships = MembershipHistory(mark.membership, at: mark.position.index)

@@ -6,6 +6,7 @@ extension RaftGroup {
     /// have sent.
     public mutating func step(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         guard message.group == id, message.to == member, message.from != member, message.isPlausible else { return }
+        // A pre-vote has its own rules for terms, so it is answered before the terms are compared.
         if case .vote(let request) = message.body, request.isPreVote {
             needsFlush = true
             return answerPreVote(request, from: message.from, term: message.term, now: now, into: &output)
@@ -56,6 +57,7 @@ extension RaftGroup {
             if !request.isTransfer, hasLiveLeader, message.from != leader { return false }
             becomeFollower(term: message.term, now: now, into: &output)
         case .appendReply, .appendRefusal, .voteReply, .status, .snapshotReply:
+            // A sender that is not a member, such as a removed one, must not disrupt the group with its term.
             guard membership.contains(message.from) else { return false }
             becomeFollower(term: message.term, now: now, into: &output)
         }
@@ -67,19 +69,21 @@ extension RaftGroup {
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
+            // Every message carries the current term. A leader sends a probe, which also lets the sender catch up.
             if let peer = progressIndex(of: message.from), progress[peer].isUp {
                 return scheduleProbe(of: peer, now: now)
             }
             sendStatus(to: message.from, into: &output)
         case .vote:
             if let peer = progressIndex(of: message.from) { scheduleProbe(of: peer, now: now) }
-            reply(
-                VoteReply(isPreVote: false, candidacy: message.term, isGranted: false), to: message.from, into: &output)
+            let refusal = VoteReply(isPreVote: false, candidacy: message.term, isGranted: false)
+            reply(refusal, to: message.from, into: &output)
         case .appendReply, .appendRefusal, .voteReply, .snapshotReply: break
         }
     }
 
-    /// Becomes a follower in the present term or a higher one.
+    /// Becomes a follower in the current term or a higher one. Ends any leadership or candidacy of this member, and
+    /// restarts the election timer if one is needed.
     mutating func becomeFollower(term newTerm: UInt64, now: UInt64, into output: inout RaftOutput) {
         if newTerm > term { beginTerm(newTerm, vote: nil, into: &output) }
         if role == .leader { resign(into: &output) }
@@ -103,7 +107,8 @@ extension RaftGroup {
         setLeader(nil, into: &output)
     }
 
-    /// Records a message from this term's leader.
+    /// Called for each append or snapshot piece from this term's leader. Makes this member its follower and resets the
+    /// election backoff. The election timer stays off while the leader's node is up.
     mutating func follow(_ newLeader: MemberID, now: UInt64, into output: inout RaftOutput) {
         if role != .follower { becomeFollower(term: term, now: now, into: &output) }
         setLeader(newLeader, into: &output)
@@ -121,6 +126,8 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
+    /// Records who leads (nil if unknown), and notifies the owner if that has changed. The leader counts as unconfirmed
+    /// until `follow` confirms it.
     mutating func setLeader(_ newLeader: MemberID?, into output: inout RaftOutput) {
         isLeaderConfirmed = false
         guard newLeader != leader else { return }

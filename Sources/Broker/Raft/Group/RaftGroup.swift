@@ -95,18 +95,21 @@ public struct RaftGroup: Sendable {
     /// Whether the leader's node is up and the leader has sent a message since that node came up.
     var isLeaderConfirmed = false
     var electionDeadline: UInt64?
-    /// Shortest wait before the next election. It begins short when the leader is known to be down, and doubles with
-    /// each attempt, in case slow disks are the cause.
+    /// The shortest wait before the next election, in nanoseconds. It begins short when the leader is known to be down,
+    /// and doubles with each attempt, in case the attempts fail because disks are slow.
     var electionWait: UInt64
 
     /// Whether this member is a removed leader that stepped down without knowing that a majority had learned of its
     /// removal.
     var isRetiring = false
-    /// Whether the last applied membership contains this member.
+    /// Whether an applied membership has contained this member, and its removal has not been reported since. This tells
+    /// a removed member apart from a new one that has not yet applied the entry that adds it.
     var isMemberApplied: Bool
 
     // Durability.
+    /// The ticket (sequence number) of the last write that was passed to the owner; 0 before the first.
     var lastTicket: UInt64 = 0
+    /// The ticket of the last write that the owner has reported as durable.
     var durableTicket: UInt64 = 0
     /// The ticket of the write that contains the current hard state.
     var hardStateTicket: UInt64 = 0
@@ -136,13 +139,14 @@ public struct RaftGroup: Sendable {
     var grantingVoters: [MemberID] = []
 
     // As leader.
-    /// The replication state of each peer, sorted by member.
+    /// The replication state of each peer, sorted by member; empty unless this member leads. A parameter `peer: Int` is
+    /// an index into this array.
     var progress: [Progress] = []
     /// The index of the first entry of this leader's term.
     var termStart: UInt64 = 0
     var uncommittedBytes = 0
-    /// The number of the latest round of appends with which this member confirms that it still leads, before it answers
-    /// reads.
+    /// The number of the latest leadership check. Before it answers a read, a leader checks that it still leads: it
+    /// sends this number in its appends, and waits until a majority has replied with it.
     var round: UInt64 = 0
     /// Whether the appends for the latest leadership check have yet to be sent. Until they are, new reads can share
     /// that check.
@@ -187,6 +191,7 @@ public struct RaftGroup: Sendable {
         log = RaftLog(base: base)
         memberships = MembershipHistory(stored.snapshot.membership, at: base.index)
         let isLogReplaced = stored.isReplaced
+        // Rebuild the log from the entries after the snapshot, unless the snapshot has made them obsolete.
         for entry in stored.entries where entry.index > base.index && !isLogReplaced {
             log.append(entry)
             if entry.kind == .membership, let membership = Membership(decoding: entry.payload.bytes) {
@@ -197,6 +202,7 @@ public struct RaftGroup: Sendable {
         term = max(stored.hardState.term, log.last.term)
         vote = term == stored.hardState.term ? stored.hardState.vote : nil
         isMemberApplied = stored.snapshot.membership.contains(member)
+        // The commit index is not stored, so only the snapshot is known to be committed.
         commitIndex = base.index
         appliedIndex = base.index
         durableIndex = log.last.index
@@ -220,7 +226,8 @@ public struct RaftGroup: Sendable {
     public var basePosition: LogPosition { log.base }
     /// Memory of the entries in the log, in bytes.
     public var logBytes: Int { log.byteCount }
-    /// Whether this member leads and has applied all entries that were committed before its term.
+    /// Whether this member leads and has applied the first entry of its term, and with it all entries that earlier
+    /// leaders committed.
     public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.
     public var isVoter: Bool { memberships.latest.isVoter(member) }

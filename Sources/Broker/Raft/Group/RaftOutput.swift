@@ -37,7 +37,7 @@ public struct RaftOutput: Sendable {
             && snapshotPieces.isEmpty && notices.isEmpty
     }
 
-    /// Empties it, and keeps the memory.
+    /// Empties the output, but keeps its memory for the next tick.
     public mutating func removeAll() {
         writes.removeAll(keepingCapacity: true)
         messages.removeAll(keepingCapacity: true)
@@ -78,7 +78,7 @@ public struct RaftApply: Sendable {
 public struct RaftRead: Hashable, Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
-    /// The owner's number for the read.
+    /// The number that the owner passed to `RaftGroup.read` to identify the read.
     public let context: UInt64
     /// The state machine may be read once it has applied this index; nil when leadership was lost meanwhile.
     public let index: UInt64?
@@ -88,12 +88,12 @@ public struct RaftRead: Hashable, Sendable {
 public struct SnapshotRead: Hashable, Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
-    /// The follower that needs it.
+    /// The follower that needs the piece.
     public let member: MemberID
     /// The index of the snapshot, as given to `snapshotTaken` or `snapshotInstalled`. It may not be the newest
     /// snapshot.
     public let index: UInt64
-    /// Where the piece begins.
+    /// The offset in the snapshot at which the piece begins, in bytes.
     public let offset: UInt64
 }
 
@@ -105,9 +105,9 @@ public struct SnapshotPiece: Sendable {
     package let mark: SnapshotMark
     /// The offset of the piece in the snapshot; a piece at 0 replaces everything that came before.
     public let offset: UInt64
-    /// Its bytes.
+    /// The contents of the piece, either inline or as a reference (see `RaftPayload`).
     public let payload: RaftPayload
-    /// Whether it completes the snapshot. If so, nothing is given out to be applied until `snapshotInstalled`.
+    /// Whether this piece completes the snapshot. If so, no entries are applied until `RaftGroup.snapshotInstalled`.
     public let isLast: Bool
 }
 

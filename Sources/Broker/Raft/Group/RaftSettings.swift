@@ -1,8 +1,8 @@
 /// Times and limits of a group. Times are in nanoseconds.
 public struct RaftSettings: Sendable {
-    /// How long an election may take before the next begins, and how long a leader goes on while a majority is down.
-    /// Each wait for an election is a random time between once and twice this value. It must be many times longer than
-    /// a message and a sync take (Raft §5.6).
+    /// How long an election may take before the next one begins, and how long a leader keeps leading while a majority
+    /// is down. Each wait for an election is a random time between once and twice this value. It must be many times
+    /// longer than it takes to deliver a message and sync the disk (Raft §5.6).
     public var electionTimeout: UInt64 = 150_000_000
     /// The upper limit of the election timeout, which doubles with each failed election. It doubles because on a busy
     /// machine a single disk sync can take longer than `electionTimeout`.
@@ -30,8 +30,8 @@ public struct RaftSettings: Sendable {
     public var maxUncommittedBytes = 64 << 20
     /// The maximum number of reads that wait for a majority to confirm the leader.
     public var maxPendingReads = 1 << 16
-    /// The maximum number of entries that one flush gives out to be applied, so that catching up does not hold the
-    /// owner's loop.
+    /// The maximum number of entries that one flush gives out to be applied, so that catching up does not block the
+    /// owner's event loop.
     public var maxApplyEntries = 1024
     /// While a snapshot is being sent to a follower, the leader keeps the entries that follow it, even if a newer
     /// snapshot covers them. This is the maximum number of such entries.
@@ -45,13 +45,14 @@ public struct RaftSettings: Sendable {
     /// Whether the values are consistent: for example, a leader retries before it would step down, and no limit is 0.
     var isSensible: Bool {
         let areRetriesInTime = 0 < retryInterval && retryInterval < electionTimeout && commitUpdateDelay < retryInterval
-        let areTimeoutsOrdered =
-            failoverDelay <= electionTimeout && electionTimeout <= maxElectionTimeout && maxElectionTimeout < 1 << 60
+        let areTimeoutsOrdered = failoverDelay <= electionTimeout && electionTimeout <= maxElectionTimeout
+        // Timeouts are doubled and added to the current time.
+        let isSafeFromOverflow = maxElectionTimeout < 1 << 60
         let allowsAppends = maxInflightAppends > 0 && maxInflightBytes > 0 && maxAppendBytes > 0 && maxAppendEntries > 0
         let allowsWork = maxUncommittedBytes > 0 && maxPendingReads > 0 && maxApplyEntries > 0
-        return areRetriesInTime && areTimeoutsOrdered && allowsAppends && allowsWork
+        return areRetriesInTime && areTimeoutsOrdered && isSafeFromOverflow && allowsAppends && allowsWork
     }
 
-    /// The defaults, for nodes on one machine or in one room.
+    /// Creates the default settings, which suit nodes on one machine or on a local network.
     public init() {}
 }

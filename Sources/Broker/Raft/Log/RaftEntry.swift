@@ -23,7 +23,7 @@ public struct RaftPayload: Equatable, Sendable {
         self.referencedBytes = referencedBytes
     }
 
-    /// Its size on a link, in bytes.
+    /// The number of bytes that the payload takes when it is sent to another node, including the referenced body.
     public var size: Int { bytes.count + Int(referencedBytes) }
 }
 
@@ -33,19 +33,19 @@ public struct RaftEntry: Equatable, Sendable {
     public enum Kind: UInt8, Sendable {
         /// A command of the owner.
         case command = 0
-        /// The first entry of a leader's term, without content: when it commits, so do all before it (Raft §5.4.2, §8).
+        /// The empty first entry of a leader's term. Committing it also commits all earlier entries (Raft §5.4.2, §8).
         case termStart = 1
         /// A membership, in force from the moment it is in the log (thesis §4.1).
         case membership = 2
     }
 
-    /// Its place in the log, from 1.
+    /// The entry's index in the log, starting at 1.
     public let index: UInt64
     /// The term of the leader that made it.
     public let term: UInt64
-    /// What it is for.
+    /// Whether the entry is a command, the start of a term or a membership.
     public let kind: Kind
-    /// What it carries.
+    /// The command or the encoded membership; empty for the start of a term.
     public var payload: RaftPayload
 
     /// An entry's size without its payload, in bytes, for the flow limits.
@@ -59,7 +59,7 @@ public struct RaftEntry: Equatable, Sendable {
         self.payload = payload
     }
 
-    /// Its size on a link, in bytes.
+    /// The number of bytes that the entry counts for in the flow limits.
     var size: Int { payload.size + Self.overhead }
 }
 
@@ -79,7 +79,7 @@ public struct LogPosition: Hashable, Sendable {
 }
 
 extension LogPosition: CustomStringConvertible {
-    /// Index and term.
+    /// The index and the term, such as "7@2" for index 7 in term 2.
     public var description: String { "\(index)@\(term)" }
 }
 

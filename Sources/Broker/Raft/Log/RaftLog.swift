@@ -1,8 +1,9 @@
 /// The entries after a snapshot, in blocks of a fixed size. Appending and dropping touch one block, so that an event
 /// costs no more in a log of a million entries than in an empty one. An empty log holds no memory.
 struct RaftLog: Sendable {
-    private static let shift: UInt64 = 8
-    private static let blockEntries: UInt64 = 1 << shift
+    /// The size of a block is a power of two, so that a shift gives an entry's block and a mask its slot in the block.
+    private static let blockShift: UInt64 = 8
+    private static let blockEntries: UInt64 = 1 << blockShift
 
     /// The entries, in blocks of `blockEntries`. Every block except the last is full.
     private var blocks: [ContiguousArray<RaftEntry>] = []
@@ -10,9 +11,9 @@ struct RaftLog: Sendable {
     private var origin: UInt64
     /// The position just before the oldest entry, which is that of the last dropped entry.
     private(set) var base: LogPosition
-    /// The last entry, or the base.
+    /// The position of the last entry, or `base` if the log is empty.
     private(set) var last: LogPosition
-    /// Bytes of the payloads of its entries.
+    /// The total size of the entries' inline payloads, in bytes. Referenced bodies are not counted.
     private(set) var byteCount = 0
 
     init(base: LogPosition) {
@@ -23,11 +24,11 @@ struct RaftLog: Sendable {
 
     var isEmpty: Bool { last.index == base.index }
 
-    /// The entry at an index that the log holds.
+    /// The entry at an index. Traps if the log does not hold it.
     subscript(index: UInt64) -> RaftEntry {
         precondition(index > base.index && index <= last.index, "no entry \(index) in the log")
         let offset = index - origin
-        return blocks[Int(offset >> Self.shift)][Int(offset & (Self.blockEntries - 1))]
+        return blocks[Int(offset >> Self.blockShift)][Int(offset & (Self.blockEntries - 1))]
     }
 
     /// The term of an entry, or of the base; nil for any other index.
@@ -36,7 +37,7 @@ struct RaftLog: Sendable {
         if index == base.index { return base.term }
         guard index > base.index, index < last.index else { return nil }
         let offset = index - origin
-        return blocks[Int(offset >> Self.shift)][Int(offset & (Self.blockEntries - 1))].term
+        return blocks[Int(offset >> Self.blockShift)][Int(offset & (Self.blockEntries - 1))].term
     }
 
     /// Whether the position is that of an entry in the log, or is the log's `base`.
@@ -44,7 +45,8 @@ struct RaftLog: Sendable {
 
     mutating func append(_ entry: RaftEntry) {
         precondition(entry.index == last.index + 1 && entry.term >= last.term, "entries follow each other")
-        if (entry.index - origin) & (Self.blockEntries - 1) == 0 { blocks.append([]) }
+        let startsNewBlock = (entry.index - origin) & (Self.blockEntries - 1) == 0
+        if startsNewBlock { blocks.append([]) }
         blocks[blocks.count - 1].append(entry)
         last = LogPosition(index: entry.index, term: entry.term)
         byteCount += entry.payload.bytes.count
@@ -58,7 +60,7 @@ struct RaftLog: Sendable {
         last = LogPosition(index: index - 1, term: term)
         if isEmpty { return clear() }
         let keptCount = index - origin
-        let fullBlocks = Int(keptCount >> Self.shift)
+        let fullBlocks = Int(keptCount >> Self.blockShift)
         let keptInLastBlock = Int(keptCount & (Self.blockEntries - 1))
         let keptBlocks = keptInLastBlock == 0 ? fullBlocks : fullBlocks + 1
         blocks.removeLast(blocks.count - keptBlocks)
@@ -72,16 +74,16 @@ struct RaftLog: Sendable {
         subtractPayloadBytes(firstDroppedIndex...index)
         base = LogPosition(index: index, term: term)
         if isEmpty { return clear() }
-        let droppedBlocks = Int((index + 1 - origin) >> Self.shift)
+        let droppedBlocks = Int((index + 1 - origin) >> Self.blockShift)
         blocks.removeFirst(droppedBlocks)
-        origin += UInt64(droppedBlocks) << Self.shift
+        origin += UInt64(droppedBlocks) << Self.blockShift
         // The first block may still contain dropped entries, so at least free their payloads.
         for droppedIndex in Swift.max(firstDroppedIndex, origin)..<index + 1 {
             blocks[0][Int(droppedIndex - origin)].payload = RaftPayload()
         }
     }
 
-    /// Drops everything: the log continues after a snapshot.
+    /// Drops all entries, so that the log continues after the snapshot at `base`.
     mutating func reset(to base: LogPosition) {
         self.base = base
         last = base
@@ -98,8 +100,8 @@ struct RaftLog: Sendable {
         for index in indices { byteCount -= self[index].payload.bytes.count }
     }
 
-    /// Counts back from `index` over at most `count` entries and `bytes` of payload, and returns the index just before
-    /// those entries.
+    /// The last index that can be dropped if the newest entries up to `index` are to be kept: at most `count` of them,
+    /// with at most `bytes` of payload in total.
     func index(before index: UInt64, count: UInt64, bytes: Int) -> UInt64 {
         var position = index
         var remainingBytes = bytes

@@ -5,7 +5,7 @@ package struct HardState: Hashable, Sendable {
     /// Whom it voted for in that term.
     package var vote: MemberID?
 
-    /// Makes a hard state; without arguments that of a new member.
+    /// Creates a hard state. The defaults are those of a new member.
     package init(term: UInt64 = 0, vote: MemberID? = nil) {
         self.term = term
         self.vote = vote
@@ -14,7 +14,7 @@ package struct HardState: Hashable, Sendable {
 
 /// Describes a snapshot: the position up to which it replaces the log, and the membership there (Raft §7).
 package struct SnapshotMark: Hashable, Sendable {
-    /// The last entry that is in it.
+    /// The last entry that the snapshot covers.
     package let position: LogPosition
     /// The membership at that entry.
     package let membership: Membership
@@ -49,7 +49,7 @@ package struct StoredState: Sendable {
         self.entries = entries
     }
 
-    /// Whether the snapshot has replaced the entries: they contradict it, or end before it (Raft §7).
+    /// Whether the stored entries are obsolete, because they contradict the snapshot or end before it (Raft §7).
     var isReplaced: Bool {
         guard let lastEntry = entries.last else { return false }
         let base = snapshot.position
@@ -95,7 +95,7 @@ package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible 
     /// The index of the first damaged entry.
     package let index: UInt64
 
-    /// Part of a sentence: "entry 7 comes behind 4".
+    /// The damage as a clause for an error message, such as "entry 7 comes behind 4".
     package var description: String {
         switch kind {
         case .gap(let last): "entry \(index) comes behind \(last.index)"

@@ -55,12 +55,14 @@ extension ByteReader {
         return value
     }
 
-    /// Reads the number of following items, each of which takes at least `minimumSize` bytes.
+    /// Reads the number of items that follow. Throws if the remaining input is too short for that many items of at
+    /// least `minimumSize` bytes each.
     mutating func count(minimumSize: Int) throws(RaftDecodingError) -> Int {
         guard let count = Int(exactly: try varint()), count <= remaining / minimumSize else { throw .truncated }
         return count
     }
 
+    /// Reads a length, and then that many bytes.
     mutating func block() throws(RaftDecodingError) -> [UInt8] {
         guard let block = bytes(try count(minimumSize: 1)) else { throw .truncated }
         return Array(block)
@@ -112,6 +114,7 @@ extension [UInt8] {
         append(UInt8(truncatingIfNeeded: rest))
     }
 
+    /// Appends the length of `value`, and then its bytes.
     mutating func appendBlock(_ value: [UInt8]) {
         appendVarint(UInt64(value.count))
         append(contentsOf: value)

@@ -105,6 +105,7 @@ extension RaftMessage {
         guard reader.remaining == 0 else { throw .trailingBytes }
     }
 
+    /// Reads the fields of the kind of message that `tag` names, in the order in which `encodeBody` writes them.
     private static func body(_ tag: Tag, from reader: inout ByteReader) throws(RaftDecodingError) -> Body {
         switch tag {
         case .append: return .append(try append(from: &reader))
@@ -153,6 +154,7 @@ extension RaftMessage {
         let commit = try reader.varint()
         let round = try reader.varint()
         let count = try reader.count(minimumSize: minimumEntrySize)
+        // Without this check, computing the entries' indices could overflow.
         guard previous.index < RaftBounds.max else { throw .badNumber }
         var entries: [RaftEntry] = []
         for offset in 0..<UInt64(count) {
@@ -173,7 +175,7 @@ extension Membership {
         return bytes
     }
 
-    /// The membership that an entry carries; nil where it is of another kind.
+    /// Reads the membership in an entry; nil if the entry is of another kind or cannot be decoded.
     public init?(entry: RaftEntry) {
         guard entry.kind == .membership else { return nil }
         self.init(decoding: entry.payload.bytes)

@@ -16,8 +16,9 @@ extension RaftMessage {
         case .timeoutNow: return true
         case .status(let status): return isPlausible(status.last) && status.commit < RaftBounds.max
         case .snapshotChunk(let chunk):
-            return chunk.mark.position.index > 0 && chunk.mark.position.term > 0 && isPlausible(chunk.mark.position)
-                && !chunk.mark.membership.voters.isEmpty && chunk.offset < RaftBounds.max
+            let coversAnEntry = chunk.mark.position.index > 0 && chunk.mark.position.term > 0
+            guard coversAnEntry, isPlausible(chunk.mark.position) else { return false }
+            return !chunk.mark.membership.voters.isEmpty && chunk.offset < RaftBounds.max
         case .snapshotReply(let reply): return reply.index < RaftBounds.max && reply.nextOffset < RaftBounds.max
         }
     }
@@ -32,12 +33,15 @@ extension RaftMessage {
         }
     }
 
+    /// Whether a position can be in the sender's log, whose terms never exceed the term of the message.
     private func isPlausible(_ position: LogPosition) -> Bool {
         // Only the position before the first entry has index 0 or term 0, and it has both.
         let areZerosConsistent = (position.index == 0) == (position.term == 0)
         return position.index < RaftBounds.max && position.term <= term && areZerosConsistent
     }
 
+    /// Whether the entries can be part of the sender's log: their indices are consecutive, their terms never decrease
+    /// or exceed the term of the message, and each membership can be decoded and has a voter.
     private func isPlausible(_ append: Append) -> Bool {
         guard isPlausible(append.previous), append.commit < RaftBounds.max else { return false }
         var previous = append.previous

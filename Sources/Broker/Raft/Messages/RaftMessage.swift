@@ -6,7 +6,7 @@ public struct RaftMessage: Equatable, Sendable {
     public var from: MemberID
     /// The receiver.
     public var to: MemberID
-    /// The sender's term. In a pre-vote it is the term before the one that is asked for.
+    /// The sender's current term. A pre-vote request asks about the term after this one.
     public var term: UInt64
     /// The content.
     public var body: Body
@@ -49,7 +49,7 @@ public struct Append: Equatable, Sendable {
     public var previous: LogPosition
     /// The leader's commit index.
     public var commit: UInt64
-    /// The leader's latest round of confirming that it still leads (Raft §8, thesis §6.4).
+    /// The number of the leader's latest check that it still leads, which replies repeat (Raft §8, thesis §6.4).
     public var round: UInt64
     /// The entries; none if only the other fields are new.
     public var entries: [RaftEntry]
@@ -70,9 +70,10 @@ public struct AppendReply: Equatable, Sendable {
 
 /// A member's answer to entries that did not match its log. It says where its log may agree with the leader's.
 public struct AppendRefusal: Equatable, Sendable {
-    /// The index before the refused entries.
+    /// The index of `Append.previous` in the refused append.
     public var previousIndex: UInt64
-    /// The member's last entry before `previousIndex` whose term is not above the expected one.
+    /// The last entry at which the logs may still match: the member's last entry before `previousIndex` whose term is
+    /// not above that of `Append.previous`.
     public var hint: LogPosition
     /// The highest `Append.round` that the member has received.
     public var round: UInt64
@@ -102,7 +103,7 @@ public struct VoteReply: Equatable, Sendable {
 ///
 /// When a node comes back, each group sends one status to its members there; the owner may put many into one frame.
 public struct GroupStatus: Equatable, Sendable {
-    /// The leader the member follows, itself when it leads; nil when it knows none that is alive.
+    /// The leader that the member follows, or the member itself if it leads; nil if it knows of no live leader.
     public var leader: MemberID?
     /// Its last entry.
     public var last: LogPosition

@@ -26,7 +26,7 @@ package struct PeerOutput: Sendable {
 
     package init() {}
 
-    /// Empties it, and keeps the memory.
+    /// Empties the output, but keeps its memory for reuse.
     package mutating func removeAll() {
         heartbeats.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
@@ -119,7 +119,7 @@ package struct PeerMonitor: Sendable {
         guard node != self.node, !peers.contains(where: { $0.node == node }) else { return }
         peers.append(Peer(node: node))
         peers.sort { $0.node < $1.node }
-        if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
+        if let peer = peers.firstIndex(where: { $0.node == node }) { sendHeartbeat(to: peer, into: &output) }
     }
 
     /// Stops monitoring a node that has left the cluster, and reports it as down.
@@ -138,17 +138,19 @@ package struct PeerMonitor: Sendable {
                 peers[peer].silentHeartbeats = silentHeartbeats + 1
                 if silentHeartbeats + 1 >= maxSilentHeartbeats { loseContact(peer, into: &output) }
             }
-            send(to: peer, into: &output)
+            sendHeartbeat(to: peer, into: &output)
         }
     }
 
-    /// Handles a heartbeat. It is ignored if it comes from an earlier incarnation or from an unknown node.
+    /// Handles a heartbeat. The sender counts as up if the heartbeat shows that it hears this node too, and as down
+    /// otherwise. A heartbeat from an earlier incarnation or from an unknown node is ignored.
     package mutating func received(_ heartbeat: PeerHeartbeat, into output: inout PeerOutput) {
         guard heartbeat.to == node, heartbeat.incarnation > 0,
             let peer = peers.firstIndex(where: { $0.node == heartbeat.from }),
             heartbeat.incarnation >= peers[peer].incarnation
         else { return }
         if heartbeat.incarnation > peers[peer].incarnation {
+            // The peer has started anew, so its previous incarnation is down.
             loseContact(peer, into: &output)
             peers[peer].incarnation = heartbeat.incarnation
         }
@@ -157,8 +159,8 @@ package struct PeerMonitor: Sendable {
         let peerHearsThisNode = heartbeat.heard == incarnation
         if !peerHearsThisNode { setDown(peer, into: &output) }
         let isComingUp = peerHearsThisNode && !peers[peer].isUp
-        // The peer counts this node as up only once it knows that it is heard, so it is told at once.
-        if wasUnheard || isComingUp { send(to: peer, into: &output) }
+        // Reply at once, because the peer counts this node as up only when it learns that its heartbeats arrive.
+        if wasUnheard || isComingUp { sendHeartbeat(to: peer, into: &output) }
         if isComingUp {
             peers[peer].isUp = true
             output.events.append(.up(node: heartbeat.from, incarnation: heartbeat.incarnation))
@@ -172,7 +174,7 @@ package struct PeerMonitor: Sendable {
         peers[peer].silentHeartbeats = 0
     }
 
-    /// The link to a node was closed or replaced. The node counts as down, even if it has not restarted.
+    /// Called when the link to a node was closed or replaced. The node counts as down, even if it has not restarted.
     package mutating func linkReset(_ node: UInt32, into output: inout PeerOutput) {
         guard let peer = peers.firstIndex(where: { $0.node == node }) else { return }
         loseContact(peer, into: &output)
@@ -181,9 +183,10 @@ package struct PeerMonitor: Sendable {
     /// Sends a heartbeat over a newly opened link, so that the node is up after one round trip instead of an interval
     /// later.
     package mutating func linkOpened(_ node: UInt32, into output: inout PeerOutput) {
-        if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
+        if let peer = peers.firstIndex(where: { $0.node == node }) { sendHeartbeat(to: peer, into: &output) }
     }
 
+    /// Marks a peer as down and as not heard, so that the next heartbeats tell it that nothing arrives from it.
     private mutating func loseContact(_ peer: Int, into output: inout PeerOutput) {
         peers[peer].silentHeartbeats = nil
         setDown(peer, into: &output)
@@ -195,10 +198,10 @@ package struct PeerMonitor: Sendable {
         output.events.append(.down(node: peers[peer].node))
     }
 
-    private func send(to peer: Int, into output: inout PeerOutput) {
+    private func sendHeartbeat(to peer: Int, into output: inout PeerOutput) {
+        let isPeerHeard = peers[peer].silentHeartbeats != nil
+        let heardIncarnation = isPeerHeard ? peers[peer].incarnation : 0
         output.heartbeats.append(
-            PeerHeartbeat(
-                from: node, to: peers[peer].node, incarnation: incarnation,
-                heard: peers[peer].silentHeartbeats == nil ? 0 : peers[peer].incarnation))
+            PeerHeartbeat(from: node, to: peers[peer].node, incarnation: incarnation, heard: heardIncarnation))
     }
 }
