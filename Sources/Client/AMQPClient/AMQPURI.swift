@@ -67,13 +67,15 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         guard let url = URLComponents(string: text), let scheme = url.scheme, scheme == "amqp" || scheme == "amqps",
             var host = url.host, !host.isEmpty
         else { throw .badURI("expected amqp://user:password@host:port/vhost") }
+        // An IPv6 address is written in brackets, which are not part of the address.
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         let port = url.port ?? (scheme == "amqps" ? 5671 : 5672)
         guard (1...65535).contains(port) else { throw .badURI("\(port) is not a port") }
+        // No path means the virtual host "/"; the path "/" means the virtual host with an empty name.
+        let virtualHost = url.path.isEmpty ? "/" : String(url.path.dropFirst())
         self.init(
             host: host, port: port, user: url.user ?? user, password: url.password ?? password,
-            // No path means the virtual host "/"; the path "/" means the virtual host with an empty name.
-            virtualHost: url.path.isEmpty ? "/" : String(url.path.dropFirst()), tls: scheme == "amqps" ? TLS() : nil)
+            virtualHost: virtualHost, tls: scheme == "amqps" ? TLS() : nil)
         for item in url.queryItems ?? [] { try applyQueryParameter(item.name, item.value ?? "") }
     }
 
@@ -99,6 +101,7 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         case "keyfile": tls.key = value
         case "server_name_indication": tls.serverName = value
         default:
+            // The only other TLS parameter is `verify`.
             guard ["verify_peer", "verify_none"].contains(value) else {
                 throw .badURI("verify must be verify_peer or verify_none")
             }

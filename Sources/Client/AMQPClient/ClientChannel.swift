@@ -14,6 +14,7 @@ package final class ClientChannel: @unchecked Sendable {
     /// The callbacks of the methods that await a reply, oldest first. The broker replies in that order.
     private var pendingReplies = CircularBuffer<Reply>()
     private var endReason: ClientError?
+    /// The message that is being received, from its method frame until the end of its body; nil between messages.
     private var content: PartialContent?
     /// The encoded exchange and routing key of the message being received. This buffer and `header` are reused.
     private var address: [UInt8] = []
@@ -58,7 +59,7 @@ package final class ClientChannel: @unchecked Sendable {
         var isRedelivered = false
         var isReturn = false
         /// The size of the body in bytes; nil until the content header has arrived.
-        var expected: UInt64?
+        var bodySize: UInt64?
         var received: UInt64 = 0
         var body: [UInt8] = []
     }
@@ -83,8 +84,8 @@ package final class ClientChannel: @unchecked Sendable {
         return try reply.get()
     }
 
-    /// Sends methods at once and waits for the reply to each, so that a thousand declarations take about as long as
-    /// one.
+    /// Sends all methods without waiting in between, and then waits for the last reply. A thousand declarations then
+    /// take about as long as one.
     /// - Throws: The error with which the broker closed the channel or the connection.
     package func call(all methods: [some MethodPayload & Sendable]) async throws(ClientError) {
         guard let last = methods.last else { return }
@@ -108,9 +109,10 @@ package final class ClientChannel: @unchecked Sendable {
     /// Runs work on the loop when the uptime reaches the next multiple of `interval`. Publishers with the same interval
     /// then wake up together, so the broker can store their messages with a single disk sync.
     package func onLoop(atNextMultipleOf interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
-        let length = UInt64(TimeAmount(interval).nanoseconds)
-        let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
-        eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
+        let intervalNanoseconds = UInt64(TimeAmount(interval).nanoseconds)
+        let elapsedIntervals = NIODeadline.now().uptimeNanoseconds / intervalNanoseconds
+        let deadline = NIODeadline.uptimeNanoseconds((elapsedIntervals + 1) * intervalNanoseconds)
+        eventLoop.scheduleTask(deadline: deadline) { [self] in work(self) }
     }
 
     // MARK: On the loop
@@ -224,6 +226,8 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    /// Stores the content header of the message being received. A message with an empty body has no body frames, so it
+    /// is delivered at once.
     @inline(__always)
     private func receiveHeader(_ payload: UnsafeRawBufferPointer) {
         // A content header starts with the class and the weight (2 bytes each), and the body size (8 bytes).
@@ -231,7 +235,7 @@ package final class ClientChannel: @unchecked Sendable {
         header.removeAll(keepingCapacity: true)
         header.append(contentsOf: payload)
         let size = UInt64(bigEndian: payload.loadUnaligned(fromByteOffset: 4, as: UInt64.self))
-        content?.expected = size
+        content?.bodySize = size
         if size == 0 { deliver(UnsafeRawBufferPointer(start: nil, count: 0)) }
     }
 
@@ -240,12 +244,15 @@ package final class ClientChannel: @unchecked Sendable {
         return try .decode(payload)
     }
 
+    /// Decodes `basic.get-ok`, and starts receiving the message that follows it. The message keeps the raw bytes of its
+    /// routing key, which need not be UTF-8.
     private func readGetOK(_ payload: UnsafeRawBufferPointer) throws(WireError) -> Method {
         var reader = WireReader(payload)
         // Skip the class and the method.
         _ = try reader.readUInt32()
         let tag = try reader.readUInt64()
         let isRedelivered = try reader.readUInt8() != 0
+        // A copy of the reader stays at the exchange, for `keepAddress` below.
         var addressReader = reader
         let exchange = try reader.readShortBytes()
         let key = try reader.readShortBytes()
@@ -257,6 +264,8 @@ package final class ClientChannel: @unchecked Sendable {
         return .basicGetOK(method)
     }
 
+    /// Starts receiving the message that a `basic.deliver` announces. If the method is malformed, the message is
+    /// ignored.
     @inline(__always)
     private func receiveDeliver(_ payload: UnsafeRawBufferPointer) {
         var reader = WireReader(payload)
@@ -272,6 +281,8 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    /// Starts receiving the message that a `basic.return` announces. If the method is malformed, the message is
+    /// ignored.
     private func receiveReturn(_ payload: UnsafeRawBufferPointer) {
         var reader = WireReader(payload)
         do throws(WireError) {
@@ -285,6 +296,7 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    /// Copies the rest of a method frame, which begins with the exchange and the routing key, for use in `deliver`.
     private func keepAddress(_ bytes: UnsafeRawBufferPointer) {
         address.removeAll(keepingCapacity: true)
         address.append(contentsOf: bytes)
@@ -293,21 +305,24 @@ package final class ClientChannel: @unchecked Sendable {
     /// Limits the memory that is reserved for a body before it arrives, because the size in the header may be wrong.
     private static let maxReservedBytes: UInt64 = 16 << 20
 
+    /// Collects a body frame, keeping at most `keptBodyBytes` in total, and delivers the message after its last frame.
     @inline(__always)
     private func receiveBody(_ payload: UnsafeRawBufferPointer) {
-        guard let expected = content?.expected, let received = content?.received else { return }
+        guard let bodySize = content?.bodySize, let received = content?.received else { return }
         if received == 0 {
             // A body that fits into one frame is delivered without copying.
-            if UInt64(payload.count) == expected { return deliver(payload) }
-            content?.body.reserveCapacity(min(Int(min(expected, Self.maxReservedBytes)), keptBodyBytes))
+            if UInt64(payload.count) == bodySize { return deliver(payload) }
+            let trustedSize = Int(min(bodySize, Self.maxReservedBytes))
+            content?.body.reserveCapacity(min(trustedSize, keptBodyBytes))
         }
         let bytesToKeep = max(0, keptBodyBytes - (content?.body.count ?? 0))
         content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(bytesToKeep)))
         content?.received += UInt64(payload.count)
-        guard let completeContent = content, completeContent.received >= expected else { return }
+        guard let completeContent = content, completeContent.received >= bodySize else { return }
         completeContent.body.withUnsafeBytes { deliver($0) }
     }
 
+    /// Completes the message being received with this body, and passes it to `onReturn` or `onDelivery`.
     @inline(__always)
     private func deliver(_ body: UnsafeRawBufferPointer) {
         guard let content else { return }
@@ -324,6 +339,7 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    /// Handles a method that the broker sends unasked. Any other method is the reply to the oldest pending call.
     private func receive(_ method: Method) {
         switch method {
         case .basicAck(let ack): onConfirm?(ack.deliveryTag, ack.multiple, true)
@@ -342,11 +358,13 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    /// Called when all frames of one read from the socket have been handled.
     func batchEnded() {
         eventLoop.assertInEventLoop()
         onBatchEnd?()
     }
 
+    /// Marks the channel as ended, fails its pending calls and calls `onEnd`. Only the first call has an effect.
     func end(_ error: ClientError) {
         eventLoop.assertInEventLoop()
         guard endReason == nil else { return }

@@ -35,6 +35,7 @@ package final class ClientConnection: Sendable {
         greeting: ClientGreeting = ClientGreeting()
     ) async throws(ClientError) -> ClientConnection {
         if let reason = uri.hooks?.obstacle() { throw .unreachable("\(uri): \(reason)") }
+        // A token is sent in place of the password.
         var uriWithToken = uri
         if let token = await uri.hooks?.token?() { uriWithToken.password = token }
         let uri = uriWithToken
@@ -77,9 +78,10 @@ package final class ClientConnection: Sendable {
     /// Builds the pipeline: the proxy's tunnel and TLS if they are used, and then AMQP.
     private static func addHandlers(to channel: any NIOCore.Channel, for uri: AMQPURI, wire: ClientWire) throws {
         if let proxy = uri.proxy {
-            try ProxyTunnel(through: proxy, to: uri) {
-                wire.end(.proxyFailed("\(uri): \(proxy.explain($0, port: uri.port))"))
-            }.install(in: channel.pipeline.syncOperations)
+            let tunnel = ProxyTunnel(through: proxy, to: uri) { failure in
+                wire.end(.proxyFailed("\(uri): \(proxy.explain(failure, port: uri.port))"))
+            }
+            try tunnel.install(in: channel.pipeline.syncOperations)
         }
         if let tls = uri.tls {
             try channel.pipeline.syncOperations.addHandler(tls.handler(host: uri.host, isProxied: uri.proxy != nil))
@@ -100,12 +102,12 @@ package final class ClientConnection: Sendable {
     /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has
     /// expired, and counts that as a failed delivery of every message that the connection holds (RabbitMQ, "OAuth 2.0":
     /// token expiration).
-    private func keepRenewingToken(_ initialToken: String, with token: @escaping @Sendable () async -> String?) {
+    private func keepRenewingToken(_ initialToken: String, with currentToken: @escaping @Sendable () async -> String?) {
         let renewal = Task { [wire] in
             var lastSentToken = initialToken
             while true {
                 try await Task.sleep(for: Self.tokenCheckInterval)
-                guard let newToken = await token(), newToken != lastSentToken else { continue }
+                guard let newToken = await currentToken(), newToken != lastSentToken else { continue }
                 lastSentToken = newToken
                 wire.eventLoop.execute {
                     wire.send(ConnectionUpdateSecret(newSecret: Array(newToken.utf8), reason: "token refresh"), on: 0)
@@ -123,18 +125,19 @@ package final class ClientConnection: Sendable {
         return channel
     }
 
-    /// Closes the connection; returns when it is gone.
+    /// Sends `connection.close`, and returns when the socket is closed. If the broker does not answer in time, the
+    /// socket is closed anyway.
     package func close() async {
         await onLoop { [wire] in wire.close() }
         // During a memory alarm, RabbitMQ does not read from connections that publish, so it may never answer.
-        let closeTimer = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
+        let closeTimer = eventLoop.scheduleTask(in: Self.closeTimeout) { [channel] in channel.close(promise: nil) }
         // The connection is being closed anyway, so its errors do not matter.
         _ = try? await channel.closeFuture.get()
         closeTimer.cancel()
     }
 
     /// How long the broker may take to answer `connection.close`.
-    private static let closePatience: TimeAmount = .seconds(5)
+    private static let closeTimeout: TimeAmount = .seconds(5)
 
     /// Closes the socket without `connection.close`, as if the process had died.
     package func abort() async {

@@ -45,7 +45,9 @@ extension ClientError {
     /// Why connecting failed, in the operating system's words.
     static func reason(of error: any Error) -> String {
         guard let error = error as? NIOConnectionError else { return "\(error)" }
+        // If no connection was even attempted, the host name did not resolve to an address.
         guard let cause = error.connectionErrors.first?.error else { return "the host name is not known" }
-        return (cause as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(cause)"
+        guard let systemError = cause as? IOError else { return "\(cause)" }
+        return String(cString: strerror(systemError.errnoCode))
     }
 }

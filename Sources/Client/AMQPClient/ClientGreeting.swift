@@ -5,7 +5,7 @@ package struct ClientGreeting: Sendable {
     /// Decides from the cluster name that the broker announces whether to log in. If not, the password is never sent.
     let acceptsCluster: @Sendable (String) -> Bool
 
-    /// By default the connection has no name, and logs in at any broker.
+    /// By default the connection has no name, and accepts a broker of any cluster.
     package init(connectionName: String? = nil, acceptsCluster: @escaping @Sendable (String) -> Bool = { _ in true }) {
         self.connectionName = connectionName
         self.acceptsCluster = acceptsCluster

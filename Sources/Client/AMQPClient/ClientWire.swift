@@ -58,10 +58,10 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         openPromise = eventLoop.makePromise()
     }
 
-    /// Succeeds when the connection is open.
+    /// Succeeds with the broker's properties when the connection is open, and fails if the connection ends before that.
     var opened: EventLoopFuture<FieldTable> { openPromise.futureResult }
 
-    /// A channel with the lowest number that is free.
+    /// Registers a channel under the lowest free number. The caller must still send `channel.open`.
     func makeChannel() -> ClientChannel {
         eventLoop.assertInEventLoop()
         let number = (1...UInt16.max).first { channels[$0] == nil } ?? .max
@@ -105,6 +105,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         flushSoon()
     }
 
+    /// Starts the closing handshake. The connection ends when the broker answers.
     func close() { send(ConnectionClose(replyCode: 200, replyText: "bye"), on: 0) }
 
     // MARK: Receiving
@@ -114,12 +115,11 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         self.context = context
         ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
         flush()
-        watchHeartbeats()
+        startHeartbeatTimer()
     }
 
-    /// Sends a heartbeat if nothing else was sent. Ends the connection if nothing was received for two intervals (AMQP
-    /// 0-9-1 §4.2.7), because the sockets of a frozen broker stay open.
-    private func watchHeartbeats() {
+    /// Runs `checkHeartbeats` twice per heartbeat interval, unless heartbeats are switched off.
+    private func startHeartbeatTimer() {
         guard heartbeatSeconds > 0 else { return }
         heardAt = .now()
         checkedAt = heardAt
@@ -129,9 +129,11 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
+    /// Sends a heartbeat if nothing else was sent since the last check. Ends the connection if nothing was received for
+    /// two intervals (AMQP 0-9-1 §4.2.7), because the sockets of a frozen broker stay open.
     private func checkHeartbeats(halfInterval: TimeAmount) {
         let now = NIODeadline.now()
-        // If this event loop itself was stalled, received bytes may still be unread.
+        // Silence is not the broker's fault if this event loop was stalled or is not reading: its bytes may be unread.
         let wasStalled = now - checkedAt > halfInterval * 2
         if wasStalled || !isReading { heardAt = now }
         checkedAt = now
@@ -144,6 +146,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         hasSent = false
     }
 
+    /// Handles the frames that the new bytes complete, and keeps an incomplete last frame for the next read.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         eventLoop.assertInEventLoop()
         if heartbeatSeconds > 0 { heardAt = .now() }
@@ -178,6 +181,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         return parsedByteCount
     }
 
+    /// Lets each channel finish its batch of deliveries, and then sends what the callbacks wrote, such as acks.
     func channelReadComplete(context: ChannelHandlerContext) {
         eventLoop.assertInEventLoop()
         for channel in channels.values { channel.batchEnded() }
@@ -197,6 +201,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         end(ClientError(tls: error) ?? .unreachable("\(error)"))
     }
 
+    /// Passes a frame to its channel. Channel 0 carries the methods of the connection itself, which are handled here.
     private func receive(_ frame: ParsedFrame) {
         if frame.channel != 0 {
             channels[frame.channel]?.receive(frame)
@@ -250,6 +255,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
 
     /// Agrees on the connection's limits, and opens the virtual host.
     private func openVirtualHost(after tune: ConnectionTune) {
+        // A `frameMax` of 0 means that the broker sets no limit.
         if tune.frameMax != 0 { frameMax = min(frameMax, tune.frameMax) }
         guard frameMax >= Self.minFrameSize else {
             return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes"))

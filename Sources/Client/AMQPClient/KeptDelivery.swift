@@ -24,16 +24,18 @@ package struct KeptDelivery: Sendable {
         self.header = header
         self.body = body
         // Encode each as an AMQP short string: one byte for the length, then the bytes.
-        address = [Array(exchange.utf8), routingKey].flatMap { [UInt8(clamping: $0.count)] + $0.prefix(255) }
+        address = [Array(exchange.utf8), routingKey].flatMap { name in
+            [UInt8(clamping: name.count)] + name.prefix(255)
+        }
     }
 
-    /// Passes the delivery to `taker`; its bytes are valid during the call.
-    package func withDelivery(_ taker: (ClientChannel.Delivery) -> Void) {
+    /// Passes the delivery to `receiver`; its bytes are valid during the call.
+    package func withDelivery(_ receiver: (ClientChannel.Delivery) -> Void) {
         address.withUnsafeBytes { address in
             header.withUnsafeBytes { header in
                 body.withUnsafeBytes { body in
                     let message = ClientMessage(address: address, header: header, body: body)
-                    taker(ClientChannel.Delivery(tag: tag, isRedelivered: isRedelivered, message: message))
+                    receiver(ClientChannel.Delivery(tag: tag, isRedelivered: isRedelivered, message: message))
                 }
             }
         }

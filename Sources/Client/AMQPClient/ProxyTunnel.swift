@@ -18,7 +18,7 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
     private var onFailure: ((ProxyServer.Failure) -> Void)?
     private var timer: Scheduled<Void>?
     /// The handlers that speak the proxy's protocol.
-    private var helpers: [any RemovableChannelHandler] = []
+    private var protocolHandlers: [any RemovableChannelHandler] = []
 
     init(through proxy: ProxyServer, to uri: AMQPURI, onFailure: @escaping (ProxyServer.Failure) -> Void) {
         self.proxy = proxy
@@ -27,20 +27,23 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
         port = uri.port
     }
 
-    /// Call this before any other handler is added, and before the channel connects.
+    /// Adds the handlers for the proxy's protocol, and then this one. Call it before any other handler is added, and
+    /// before the channel connects.
     func install(in pipeline: ChannelPipeline.SynchronousOperations) throws {
         switch proxy.kind {
-        case .http: helpers = [HTTPRequestEncoder(), ByteToMessageHandler(HTTPResponseDecoder())]
+        case .http: protocolHandlers = [HTTPRequestEncoder(), ByteToMessageHandler(HTTPResponseDecoder())]
         case .socks5:
+            // A host that is not an IP address is sent by name, for the proxy to resolve.
             let address = try? SocketAddress(ipAddress: host.text, port: port)
-            helpers = [
+            protocolHandlers = [
                 SOCKSClientHandler(targetAddress: address.map { .address($0) } ?? .domain(host.text, port: port))
             ]
         }
-        for helper in helpers { try pipeline.addHandler(helper) }
+        for handler in protocolHandlers { try pipeline.addHandler(handler) }
         try pipeline.addHandler(self)
     }
 
+    /// Starts the timeout, and sends `CONNECT` to an HTTP proxy. For SOCKS, `SOCKSClientHandler` sends the request.
     func channelActive(context: ChannelHandlerContext) {
         timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) { self.fail(.silent, context) }
         guard proxy.kind == .http else { return }
@@ -58,12 +61,12 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
         case .head(let head) where !(200..<300).contains(head.status.code):
             fail(.status(Int(head.status.code)), context)
         case .head, .body: break
-        case .end: open(context)
+        case .end: finishOpening(context)
         }
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if event is SOCKSProxyEstablishedEvent { open(context) }
+        if event is SOCKSProxyEstablishedEvent { finishOpening(context) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -77,11 +80,14 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
 
     func channelInactive(context: ChannelHandlerContext) { fail(.closed, context) }
 
-    private func open(_ context: ChannelHandlerContext) {
+    /// Called when the proxy has opened the tunnel. Removes the proxy's handlers and this one from the pipeline, and
+    /// activates the later handlers.
+    private func finishOpening(_ context: ChannelHandlerContext) {
         let pipeline = context.pipeline.syncOperations
-        let removals = helpers.map { pipeline.removeHandler($0) }
+        let removals = protocolHandlers.map { pipeline.removeHandler($0) }
         EventLoopFuture.andAllComplete(removals, on: context.eventLoop).assumeIsolated().whenComplete { _ in
-            guard self.onFailure != nil, context.channel.isActive else { return }
+            let hasFailed = self.onFailure == nil
+            guard !hasFailed, context.channel.isActive else { return }
             self.timer?.cancel()
             context.fireChannelActive()
             pipeline.removeHandler(context: context, promise: nil)

@@ -30,6 +30,7 @@ package struct PublishTemplate: Sendable {
         header = template.header
     }
 
+    /// Writes the frames that publish `body` with the template's own properties.
     @inline(__always)
     func write(
         _ body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32, into writer: inout WireWriter
@@ -41,6 +42,8 @@ package struct PublishTemplate: Sendable {
         }
     }
 
+    /// Writes the frames of one publish: the method, a content header with the encoded `properties`, and the body,
+    /// which is split so that no frame exceeds `frameMax` bytes.
     @inline(__always)
     func write(
         _ body: UnsafeRawBufferPointer, properties: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32,

@@ -15,6 +15,8 @@ extension AMQPURI.TLS {
             guard isProxied, verifies else {
                 return try NIOSSLClientHandler(context: context, serverHostname: indication)
             }
+            // Through a proxy the built-in check of the host name is off (see `makeConfiguration`), so check here that
+            // the certificate names the broker.
             return try NIOSSLClientHandler._makeSSLClientHandler(context: context, serverHostname: indication) {
                 certificate, channel in
                 let entries = certificate._subjectAlternativeNames()
@@ -30,7 +32,7 @@ extension AMQPURI.TLS {
         }
     }
 
-    /// Reads the certificates and the key.
+    /// Builds the TLS configuration from these options, which includes reading the certificates and the key.
     private func makeConfiguration(isProxied: Bool) throws(ClientError) -> TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         // The socket's peer is the proxy, so the broker's host name is verified by the handler's callback instead.
@@ -49,16 +51,18 @@ extension AMQPURI.TLS {
         return configuration
     }
 
+    /// Reads the certificates in a PEM file, and throws if there are none. `parameter` names the file in errors.
     private func certificates(in file: String, _ parameter: String) throws(ClientError) -> [NIOSSLCertificate] {
         let parsedCertificates = try read(file, parameter) { try NIOSSLCertificate.fromPEMFile(file) }
         guard !parsedCertificates.isEmpty else { throw .badTLS("\(parameter) \(file) contains no certificate") }
         return parsedCertificates
     }
 
-    private func read<Value>(_ file: String, _ parameter: String, _ work: () throws -> Value) throws(ClientError)
+    /// Runs `load`, which reads a PEM file. If that fails, the error names the file and the URI parameter that set it.
+    private func read<Value>(_ file: String, _ parameter: String, _ load: () throws -> Value) throws(ClientError)
         -> Value
     {
-        do { return try work() } catch { throw .badTLS("\(parameter) \(file) cannot be read as PEM: \(error)") }
+        do { return try load() } catch { throw .badTLS("\(parameter) \(file) cannot be read as PEM: \(error)") }
     }
 }
 

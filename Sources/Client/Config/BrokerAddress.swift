@@ -53,7 +53,8 @@ extension BrokerAddress {
         let afterScheme = pieces.last ?? ""
         try Self.checkScheme(scheme, followedBy: afterScheme)
         let authority = afterScheme.prefix { !"/?#".contains($0) }
-        guard scheme == nil else {
+        if scheme != nil {
+            // An "@" after the authority suggests a login that contains an unescaped "/", "?" or "#".
             guard !afterScheme.dropFirst(authority.count).contains("@") else {
                 throw Invalid(description: "the login in this URL cannot be read; leave it out, and use --user")
             }
@@ -76,10 +77,12 @@ extension BrokerAddress {
     /// Throws unless the scheme is missing or is one of HTTP's. For AMQP, the error suggests the management address.
     private static func checkScheme(_ scheme: String?, followedBy afterScheme: Substring) throws(Invalid) {
         if scheme == "amqp" || scheme == "amqps" {
-            let host = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
+            let hostAndPort = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }
+            let host = hostAndPort.replacing(/:[0-9]*$/, with: "")
+            let managementPort = scheme == "amqp" ? Self.httpPort : Self.httpsPort
             throw Invalid(
                 description: "this is an AMQP address, and Warren needs the management API; "
-                    + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
+                    + "try \(host):\(managementPort)")
         }
         guard scheme == nil || scheme == "http" || scheme == "https" else {
             throw Invalid(description: "a management address starts with https://, http:// or a host name")
@@ -95,7 +98,8 @@ extension BrokerAddress {
                 description: "an address cannot contain a login; use --user, and Warren asks for the password")
         }
         let (host, port) = try Self.split(authority)
-        guard text.dropFirst(authority.count).allSatisfy({ $0 == "/" }) else {
+        let hasPath = text.dropFirst(authority.count).contains { $0 != "/" }
+        guard !hasPath else {
             throw Invalid(
                 description:
                     "an address with a path must be a full URL, such as https://\(authority)/rabbitmq; otherwise use only \(authority)"
@@ -125,10 +129,12 @@ extension BrokerAddress {
     }
 
     private static func withoutLogin(_ text: Substring) -> Substring {
-        text.lastIndex(of: "@").map { text[text.index(after: $0)...] } ?? text
+        guard let atSign = text.lastIndex(of: "@") else { return text }
+        return text[text.index(after: atSign)...]
     }
 
-    /// Splits an authority into host and port (RFC 3986 §3.2). An IPv6 address keeps its brackets.
+    /// Splits an authority into host and port (RFC 3986 §3.2), and throws if either is invalid. An IPv6 address keeps
+    /// its brackets. The port is nil if none is written.
     private static func split(_ authority: Substring) throws(Invalid) -> (host: Substring, port: Int?) {
         var host = authority.prefix { $0 != ":" }
         let looksLikeIPv6 = authority.hasPrefix("[") || authority.count(where: { $0 == ":" }) > 1
@@ -142,9 +148,10 @@ extension BrokerAddress {
         } else if host.isEmpty || !host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_".contains($0) }) {
             throw Invalid(description: "the host is missing or has an invalid character; use one such as mq.example")
         }
-        let rest = authority.dropFirst(host.count)
-        guard !rest.isEmpty else { return (host, nil) }
-        guard rest.hasPrefix(":"), rest.dropFirst().allSatisfy(\.isNumber), let port = Int(rest.dropFirst()),
+        let afterHost = authority.dropFirst(host.count)
+        guard !afterHost.isEmpty else { return (host, nil) }
+        let portText = afterHost.dropFirst()
+        guard afterHost.hasPrefix(":"), portText.allSatisfy(\.isNumber), let port = Int(portText),
             (1...65535).contains(port)
         else { throw Invalid(description: "the port must be a number from 1 to 65535, such as \(host):\(httpPort)") }
         return (host, port)

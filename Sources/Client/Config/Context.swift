@@ -32,9 +32,9 @@ package struct Context: Hashable, Sendable {
     package var isLocked: Bool?
     /// Whether the password may go over plain HTTP to another machine.
     package var isInsecure: Bool
-    /// The theme to open with, a name or a path.
+    /// The name or the path of the theme that the console starts with.
     package var theme: String?
-    /// How often to refresh.
+    /// The time between two refreshes of the console.
     package var refresh: Duration?
     /// The allowed values of ``patience``, in seconds.
     package static let patienceRange = 2.0...300
@@ -74,12 +74,13 @@ extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible,
     /// Describes where the password comes from. A plain password is masked.
     package var description: String { words(.password) }
 
-    /// The source as it is written in the configuration file.
+    /// Describes the source for messages, in the terms of the configuration file, such as "password_env MQ_PASSWORD".
+    /// `secret` says whether the source holds a password or a token. The secret itself is never included.
     func words(_ secret: Secret) -> String {
         switch self {
         case .file(let path): "\(secret.rawValue)_file \(path)"
         // Show only the program's name, because the arguments may contain a secret.
-        case .command(let words): "\(secret.rawValue)_command \(words.first?.prefix { !$0.isWhitespace } ?? "")"
+        case .command(let command): "\(secret.rawValue)_command \(command.first?.prefix { !$0.isWhitespace } ?? "")"
         case .environment(let name): "\(secret.rawValue)_env \(name)"
         case .plain: "\(secret.rawValue) ***"
         }

@@ -55,8 +55,10 @@ package struct ContextFile: Sendable {
     ///
     /// - Throws: If the file cannot be read, or has a wrong or unknown field.
     package static func load(path: String?, environment: [String: String]) throws(FileError) -> ContextFile {
-        guard let file = path.map({ URL(filePath: $0) }) ?? YAMLFile.folder(environment)?.appending(path: "config.yaml")
-        else { return ContextFile(contexts: [], file: "config.yaml") }
+        let namedFile = path.map { URL(filePath: $0) }
+        guard let file = namedFile ?? YAMLFile.folder(environment)?.appending(path: "config.yaml") else {
+            return ContextFile(contexts: [], file: "config.yaml")
+        }
         let filePath = file.path(percentEncoded: false)
         if path == nil, !FileManager.default.fileExists(atPath: filePath) {
             return ContextFile(contexts: [], file: filePath)
@@ -75,10 +77,12 @@ package struct ContextFile: Sendable {
         let sections = try yaml.fields(of: root, at: nil, allowed: ["contexts", "notify"])
         var notify = Notify()
         if let node = sections["notify"] { notify = try Notify(node, in: yaml) }
+        // YAML reads `contexts:` with nothing after it as an empty scalar.
         guard let list = sections["contexts"], list.scalar?.string != "" else {
             return ContextFile(contexts: [], notify: notify, file: yaml.name)
         }
         var contexts = try readContexts(list, in: yaml, file: file, mode: mode, home: home)
+        // Collect the variables that hold any context's secret, to hide them from the notify and tunnel commands.
         for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
             notify.secretVariables.insert(name)
         }
@@ -86,13 +90,16 @@ package struct ContextFile: Sendable {
         return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
     }
 
+    /// Reads the `contexts` section, which maps each name to the fields of its context. See `parse` for the parameters.
     private static func readContexts(_ list: Node, in yaml: YAMLFile, file: URL, mode: Int, home: String?)
         throws(FileError) -> [Context]
     {
         var contexts: [Context] = []
         for field in try yaml.fields(of: list, at: "contexts", expected: "names of contexts") {
-            let isPlain = !field.name.contains { $0.isWhitespace || !$0.unicodeScalars.allSatisfy(\.isPrintable) }
-            guard !field.name.isEmpty, isPlain else {
+            let hasBadCharacter = field.name.contains {
+                $0.isWhitespace || !$0.unicodeScalars.allSatisfy(\.isPrintable)
+            }
+            guard !field.name.isEmpty, !hasBadCharacter else {
                 throw yaml.error(field.key, "contexts", "a name without spaces is expected")
             }
             let reader = ContextReader(
@@ -107,6 +114,8 @@ package struct ContextFile: Sendable {
         return contexts
     }
 
+    /// Looks up a context by its name.
+    ///
     /// - Throws: If no context has this name. The error lists the known names.
     package func context(named name: String) throws(FileError) -> Context {
         if let context = contexts.first(where: { $0.name == name }) { return context }
@@ -130,7 +139,9 @@ extension Unicode.Scalar {
 /// Reads the fields of one context.
 private struct ContextReader {
     let yaml: YAMLFile
+    /// The context's position in the YAML document, such as "contexts.production", for error messages.
     let path: String
+    /// The fields that the file sets for this context, by name.
     let given: [String: Node]
     let home: String?
     let folder: URL
@@ -140,6 +151,8 @@ private struct ContextReader {
         "password", "password_file", "password_command", "password_env", "token_file", "token_command", "token_env",
     ]
 
+    /// Builds the context from its fields, and throws at the first invalid one. `node` is the context's name in the
+    /// file, where a missing address is reported. `mode` is the file's POSIX permissions.
     func context(named name: String, node: Node, mode: Int) throws(FileError) -> Context {
         try checkLogin()
         let context = Context(
@@ -148,11 +161,10 @@ private struct ContextReader {
             password: try source(.password, mode: mode), token: try source(.token, mode: mode),
             authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
             color: try color(), vhost: try text("vhost"),
-            isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
-            isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
-            isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
+            isReadOnly: try flag("read_only") ?? false, isLocked: try flag("locked"),
+            isInsecure: try flag("insecure") ?? false, theme: try text("theme"),
             refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(),
-            allowsCopies: given["copies"] == nil ? true : try yaml.flag(given["copies"], at: path + ".copies"),
+            allowsCopies: try flag("copies") ?? true,
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
                 ?? [])
@@ -164,6 +176,14 @@ private struct ContextReader {
         return context
     }
 
+    /// The value of a Boolean field; nil if the field is not set.
+    private func flag(_ field: String) throws(FileError) -> Bool? {
+        guard let node = given[field] else { return nil }
+        return try yaml.flag(node, at: "\(path).\(field)")
+    }
+
+    /// The program and arguments in a field, or its single text for a shell; nil if the field is not set. The error for
+    /// an invalid value shows `example`.
     private func command(_ field: String, example: String) throws(FileError) -> [String]? {
         guard let node = given[field] else { return nil }
         guard let words = yaml.texts(of: node), !words.isEmpty else {
@@ -212,18 +232,19 @@ private struct ContextReader {
         }
     }
 
-    private func urls(_ context: Node) throws(FileError) -> [String] {
+    /// The management URLs from `url` or `urls`. If neither is set, the error points at the line of `contextNode`.
+    private func urls(_ contextNode: Node) throws(FileError) -> [String] {
         if let urlsNode = given["urls"], given["url"] != nil {
             throw yaml.error(urlsNode, path + ".urls", "give 'url' or 'urls', not both")
         }
         let field = given["urls"] == nil ? "url" : "urls"
         guard let node = given[field] else {
-            throw yaml.error(context, path + ".url", "the address is missing, such as https://mq.example")
+            throw yaml.error(contextNode, path + ".url", "the address is missing, such as https://mq.example")
         }
         guard let texts = yaml.texts(of: node), !texts.isEmpty else {
             throw yaml.error(node, "\(path).\(field)", "an address or a list of them is expected")
         }
-        for (text, node) in texts { try check(text, node, field, schemes: ["http", "https"]) }
+        for (text, node) in texts { try checkURL(text, node, field, schemes: ["http", "https"]) }
         return texts.map(\.text)
     }
 
@@ -232,7 +253,7 @@ private struct ContextReader {
         guard let texts = yaml.texts(of: node), !texts.isEmpty else {
             throw yaml.error(node, path + ".amqp", "an address or a list of them is expected")
         }
-        for (text, node) in texts { try check(text, node, "amqp", schemes: ["amqp", "amqps"]) }
+        for (text, node) in texts { try checkURL(text, node, "amqp", schemes: ["amqp", "amqps"]) }
         return texts.map(\.text)
     }
 
@@ -242,11 +263,13 @@ private struct ContextReader {
             throw yaml.error(node, path + ".metrics", "an address, a list of them, or off is expected")
         }
         if texts.map(\.text) == ["off"] { return ["off"] }
-        for (text, node) in texts { try check(text, node, "metrics", schemes: ["http", "https"]) }
+        for (text, node) in texts { try checkURL(text, node, "metrics", schemes: ["http", "https"]) }
         return texts.map(\.text)
     }
 
-    private func check(_ text: String, _ node: Node, _ field: String, schemes: [String]) throws(FileError) {
+    /// Throws unless `text` is a URL with one of the schemes, a host and no login. The error names `field`, and the
+    /// line of `node`.
+    private func checkURL(_ text: String, _ node: Node, _ field: String, schemes: [String]) throws(FileError) {
         let parts = URLComponents(string: text)
         guard let parts, schemes.contains(parts.scheme?.lowercased() ?? ""), parts.host?.isEmpty == false else {
             throw yaml.error(node, "\(path).\(field)", "this is not an \(schemes.joined(separator: " or ")) address")
@@ -257,6 +280,8 @@ private struct ContextReader {
         }
     }
 
+    /// Where the password or the token comes from, according to whichever of its fields is set; nil if none is. A
+    /// password that is written in the file itself is accepted only if `mode` keeps other users out.
     private func source(_ secret: PasswordSource.Secret, mode: Int) throws(FileError) -> PasswordSource? {
         let field = Self.secretFields.first { $0.hasPrefix(secret.rawValue) && given[$0] != nil }
         guard let field else { return nil }
@@ -282,6 +307,8 @@ private struct ContextReader {
             node, "\(path).\(field)", "other users can read this file (mode \(octal)); make it 600, or \(advice)")
     }
 
+    /// The rules from the `proxy` field; without it, the environment decides. A proxy URL with a login is accepted only
+    /// if `mode` keeps other users out of the file.
     private func proxies(mode: Int) throws(FileError) -> ProxyRules {
         guard let node = given["proxy"], let text = try text("proxy") else { return .environment }
         guard text != "none" else { return .direct }

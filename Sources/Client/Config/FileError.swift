@@ -18,7 +18,7 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// A text without control characters. The reason comes first, because the end may be cut:
+    /// The error as one line without control characters. The location comes last, because the end may be cut off:
     /// `purge: there is no key 'x1' (keys.yaml:7)`.
     package var description: String {
         let lineSuffix = line.map { ":\($0)" } ?? ""

@@ -34,12 +34,15 @@ extension Context {
     /// The local ports of the tunnel: the proxy's port (`ssh -D`), or else the ports in the context's URLs.
     /// `management` has only those that lead to the management API; the tunnel is ready when one of them is open.
     var tunnelPorts: (management: [LocalPort], all: [LocalPort]) {
-        guard case .always(let proxy) = proxies else { return (Self.ports(of: urls), Self.ports(of: urls + amqpURLs)) }
+        guard case .always(let proxy) = proxies else {
+            return (management: Self.loopbackPorts(of: urls), all: Self.loopbackPorts(of: urls + amqpURLs))
+        }
         let ports = proxy.host.isLoopback ? [LocalPort(host: proxy.host, number: proxy.port)] : []
         return (ports, ports)
     }
 
-    private static func ports(of urls: [String]) -> [LocalPort] {
+    /// The ports of those URLs that point to this machine. A URL without a port has the default port of its scheme.
+    private static func loopbackPorts(of urls: [String]) -> [LocalPort] {
         urls.compactMap { url in
             guard let parts = URLComponents(string: url), let host = parts.host.map({ HostName($0) }), host.isLoopback,
                 let number = parts.port ?? defaultPorts[parts.scheme?.lowercased() ?? ""]

@@ -28,7 +28,7 @@ package struct Lock: Hashable, Sendable {
     /// Whether the lock is closed at the time `now`, so that changes are refused.
     package func isClosed(at now: Duration) -> Bool { closes && openFor(at: now) == nil }
 
-    /// How long it remains open; `nil` if it is closed or never locked.
+    /// The time left until the lock closes again; `nil` if it is closed already or never closes.
     package func openFor(at now: Duration) -> Duration? {
         guard closes, let openUntil, openUntil > now else { return nil }
         return openUntil - now

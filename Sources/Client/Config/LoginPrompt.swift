@@ -13,26 +13,26 @@ package enum LoginPrompt {
 
     /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
     /// cannot be switched off.
-    package static func ask(user: String?, at place: String) async -> Login? {
+    package static func ask(user: String?, at brokerName: String) async -> Login? {
         // Reading blocks, so use a separate thread instead of Swift's cooperative thread pool.
         await withCheckedContinuation { continuation in
-            Thread.detachNewThread { continuation.resume(returning: read(user: user, at: place)) }
+            Thread.detachNewThread { continuation.resume(returning: read(user: user, at: brokerName)) }
         }
     }
 
-    private static func read(user: String?, at place: String) -> Login? {
+    private static func read(user: String?, at brokerName: String) -> Login? {
         var user = user ?? ""
         while user.isEmpty {
-            guard let typed = line(after: "User at \(place): ") else { return nil }
+            guard let typed = readAnswer(to: "User at \(brokerName): ") else { return nil }
             user = typed.trimmingCharacters(in: .whitespaces)
         }
-        let password = withoutEcho { line(after: "Password for \(user) at \(place): ") }
+        let password = withoutEcho { readAnswer(to: "Password for \(user) at \(brokerName): ") }
         return password.map { Login(user: user, password: $0) }
     }
 
-    /// Prints the question and reads a line. It reads byte by byte, because buffering would consume later keystrokes
-    /// that are meant for the console.
-    private static func line(after question: String) -> String? {
+    /// Prints the question and reads a line; nil if the input ends or fails. It reads byte by byte, because buffering
+    /// would consume later keystrokes that are meant for the console.
+    private static func readAnswer(to question: String) -> String? {
         FileHandle.standardError.write(Data(question.withoutControls.utf8))
         var bytes = [UInt8]()
         var byte = UInt8(0)
@@ -48,6 +48,8 @@ package enum LoginPrompt {
         }
     }
 
+    /// Runs `read` while the terminal does not show what is typed, and then restores the terminal. Returns nil without
+    /// reading if the echo cannot be switched off.
     private static func withoutEcho(_ read: () -> String?) -> String? {
         guard tcgetattr(STDIN_FILENO, originalSettings) == 0 else { return nil }
         // A signal that ends the program must not leave the shell without echo.
@@ -71,7 +73,7 @@ package enum LoginPrompt {
     private static var settingsWithoutEcho: termios {
         var silentSettings = originalSettings.pointee
         // Echo only the line break that ends the password.
-        silentSettings.c_lflag = silentSettings.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
+        silentSettings.c_lflag = (silentSettings.c_lflag & ~tcflag_t(ECHO)) | tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
         withUnsafeMutableBytes(of: &silentSettings.c_cc) { $0[Int(VSUSP)] = noKey }

@@ -58,16 +58,20 @@ package struct NewContext: Hashable, Sendable {
             throw FileError(file: before.file, reason: "the context '\(name)' already exists; choose another name")
         }
         let newText = inserted(into: text, root: try YAMLFile(text, name: before.file).root?.mapping)
+        // The new text must differ only by the added context.
         guard let after = try? parse(newText, file), after.notify == before.notify,
             after.contexts.filter({ $0.name != name }) == before.contexts, after.contexts.count > before.contexts.count
         else { throw FileError(file: before.file, reason: "Warren cannot edit this layout; add the context by hand") }
         return newText
     }
 
+    /// Parses the text only to validate it. The file is assumed to be private, so that passwords in it are accepted.
     private func parse(_ text: String, _ file: URL) throws(FileError) -> ContextFile {
         try ContextFile.parse(text, file: file, mode: 0o600, home: nil)
     }
 
+    /// Returns `text` with this context inserted into the `contexts` section, which is appended if it is missing.
+    /// `root` is the parsed `text`. Lines are edited directly, so that the user's comments and indentation are kept.
     private func inserted(into text: String, root: Node.Mapping?) -> String {
         let newline = text.contains("\r\n") ? "\r\n" : "\n"
         var fileLines = text.components(separatedBy: newline)
@@ -81,8 +85,9 @@ package struct NewContext: Hashable, Sendable {
         }
         let contextsNode = sections[contextsIndex].value
         if !insertIntoBraces(of: contextsNode, in: &fileLines) {
-            let nextSectionIndex = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
-            let insertionIndex = Self.endOfSection(before: nextSectionIndex, in: fileLines, margin: margin)
+            // Add the context at the end of the section, indented like the first existing context.
+            let nextSectionLine = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
+            let insertionIndex = Self.endOfSection(before: nextSectionLine, in: fileLines, margin: margin)
             let indent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
             fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
         }
@@ -103,10 +108,11 @@ package struct NewContext: Hashable, Sendable {
         return true
     }
 
-    /// The index after the last line of a section. Blank lines and unindented comments at its end belong to the next
-    /// section.
-    private static func endOfSection(before nextSectionIndex: Int?, in fileLines: [String], margin: Int) -> Int {
-        var endIndex = min(fileLines.count, nextSectionIndex ?? fileLines.count)
+    /// The index in `fileLines` after the last line of a section. `nextSectionLine` is the index at which the next
+    /// section starts, or nil if there is none. Blank lines and comments at the top-level indentation (`margin`) just
+    /// before it belong to that next section.
+    private static func endOfSection(before nextSectionLine: Int?, in fileLines: [String], margin: Int) -> Int {
+        var endIndex = min(fileLines.count, nextSectionLine ?? fileLines.count)
         while endIndex > 0 {
             let previousLine = fileLines[endIndex - 1]
             guard previousLine.allSatisfy(\.isWhitespace) || previousLine.dropFirst(margin).hasPrefix("#") else {
@@ -117,18 +123,21 @@ package struct NewContext: Hashable, Sendable {
         return endIndex
     }
 
+    /// This context as lines of YAML: its name indented by `indent` spaces, and its fields by `step` more.
     private func lines(indent: Int, step: Int = 2) -> [String] {
         [String(repeating: " ", count: indent) + Self.quoted(name) + ":"]
             + fields.map { String(repeating: " ", count: indent + step) + $0 }
     }
 
+    /// The fields as YAML, such as "user: ops". Empty texts and flags that are off are left out.
     private var fields: [String] {
         let addresses = urls.map(Self.quoted).joined(separator: ", ")
         let texts = [("user", user), ("cacertfile", authorities), ("tunnel_command", tunnelCommand)]
         let flags = [("read_only", isReadOnly), ("insecure", isInsecure)]
-        return [urls.count == 1 ? "url: \(addresses)" : "urls: [\(addresses)]"]
-            + texts.filter { !$1.isEmpty }.map { "\($0): \(Self.quoted($1))" }
-            + flags.filter { $1 }.map { name, _ in "\(name): true" }
+        var fields = [urls.count == 1 ? "url: \(addresses)" : "urls: [\(addresses)]"]
+        for (key, text) in texts where !text.isEmpty { fields.append("\(key): \(Self.quoted(text))") }
+        for (key, isSet) in flags where isSet { fields.append("\(key): true") }
+        return fields
     }
 
     /// A text as a YAML scalar, in single quotes unless it is one plain word.

@@ -28,18 +28,25 @@ package struct Notify: Hashable, Sendable {
 
 extension Notify {
     private static let timeoutSeconds = 1.0...30
+
+    /// Reads the `notify` section of the configuration.
+    /// - Throws: If a field is unknown or has an invalid value.
     init(_ node: Node, in yaml: YAMLFile) throws(FileError) {
         self.init()
-        let given = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "timeout"])
-        if let node = given["command"] {
+        let fields = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "timeout"])
+        if let node = fields["command"] {
             guard node.sequence != nil, let words = yaml.texts(of: node), !words.isEmpty else {
                 throw yaml.error(
                     node, "notify.command", "a list of program and arguments is expected, such as [logger, -t, warren]")
             }
             command = words.map(\.text)
         }
-        ringsBell = given["bell"] == nil ? command.isEmpty : try yaml.flag(given["bell"], at: "notify.bell")
-        if let node = given["timeout"] {
+        if let node = fields["bell"] {
+            ringsBell = try yaml.flag(node, at: "notify.bell")
+        } else {
+            ringsBell = command.isEmpty
+        }
+        if let node = fields["timeout"] {
             guard let seconds = node.float, Self.timeoutSeconds.contains(seconds) else {
                 throw yaml.error(node, "notify.timeout", "use 1 to 30 seconds")
             }

@@ -56,6 +56,7 @@ extension PasswordSource {
         return try file(path).firstLine(of: Data(text.utf8), secret)
     }
 
+    /// Reads the secret from this source. `limit` and `hasTerminal` apply only if the source is a command.
     private func read(
         _ secret: Secret, environment: [String: String], within limit: Duration, hasTerminal: Bool
     ) async throws(PasswordError) -> String {
@@ -85,6 +86,8 @@ extension PasswordSource {
         }
     }
 
+    /// The first line of a file or of a command's output, without its line ending.
+    /// - Throws: If the line is empty, too long or not UTF-8.
     private func firstLine(of data: Data, _ secret: Secret) throws(PasswordError) -> String {
         var line = data.prefix { $0 != UInt8(ascii: "\n") }
         if line.last == UInt8(ascii: "\r") { line.removeLast() }
@@ -95,6 +98,7 @@ extension PasswordSource {
         return password
     }
 
+    /// An error that names this source as the configuration does, such as "password_env MQ_PASSWORD".
     private func error(_ secret: Secret, _ reason: String) -> PasswordError {
         PasswordError(source: words(secret), reason: reason)
     }

@@ -81,6 +81,7 @@ package final class Tunnel: Sendable {
 
     private func notify(_ event: Event) { listener.withLock { $0 }?(event) }
 
+    /// Starts the command for the first time. Once its port is open, a background task restarts it whenever it ends.
     private func begin() async -> Result<Tunnel, Failure> {
         do throws(Failure) {
             let process = try await start()
@@ -91,14 +92,16 @@ package final class Tunnel: Sendable {
         }
     }
 
+    /// Restarts the command each time it ends, with a growing pause, and reports each change to the listener.
     private func keepOpen(_ firstProcess: TunnelProcess) async {
+        // This is nil after a restart has failed, because there is then no process to wait for.
         var process = Optional(firstProcess)
         var pause = Self.pauses.lowerBound
         while true {
             if let runningProcess = process.take() {
                 let openedAt = ContinuousClock.now
                 notify(.down("the tunnel command \(await runningProcess.end.value)"))
-                // The tunnel was open for a long time, so start again with the shortest pause.
+                // If the tunnel stayed open for a long time, start again with the shortest pause.
                 if .now - openedAt > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
             }
             guard (try? await Task.sleep(for: pause)) != nil else { return }
@@ -112,6 +115,8 @@ package final class Tunnel: Sendable {
         }
     }
 
+    /// Starts the command and waits until one of the management ports is open.
+    /// - Throws: If a port is already in use, or the command ends or opens no port within ``startLimit``.
     private func start() async throws(Failure) -> TunnelProcess {
         // If another program already listens on a port, it would receive the password, and the console would show its
         // data under this context's name.
@@ -164,7 +169,7 @@ private final class TunnelProcess: Sendable {
     private static let groups = Mutex<Set<Int32>>([])
     /// Registers an exit handler, on first use, that waits for the commands to end. The watchdog alone ends them a
     /// moment later, so the next run of `warren` in a script would find the port in use.
-    private static let endsAtExit: Void = { atexit { TunnelProcess.endAll() } }()
+    private static let registerExitHandlerOnce: Void = { atexit { TunnelProcess.endAll() } }()
 
     private let state = State()
     /// Completes when the command and its children are gone, with a text such as "ended with status 255 (…)".
@@ -183,8 +188,9 @@ private final class TunnelProcess: Sendable {
         return command
     }
 
+    /// Starts the command in the background.
     init(_ command: UserCommand) {
-        Self.endsAtExit
+        Self.registerExitHandlerOnce
         end = Task { [state] in
             defer { state.hasEnded.store(true, ordering: .relaxed) }
             do { return try await Self.run(command, state) } catch { return "cannot be run: \(error)".withoutControls }
@@ -193,14 +199,17 @@ private final class TunnelProcess: Sendable {
 
     var hasEnded: Bool { state.hasEnded.load(ordering: .relaxed) }
 
+    /// Kills the command's process group. A negative process ID addresses a whole group.
     func kill() { state.group.withLock { if let group = $0 { Foundation.kill(-group, SIGKILL) } } }
 
+    /// Runs the command until it ends, kills its remaining children, and returns a text that describes how it ended.
     private static func run(_ command: UserCommand, _ state: State) async throws -> String {
+        // The watchdog reads from this pipe, and kills the command when the write end closes.
         let lifeline = try pipe()
         defer { try? lifeline.writeEnd.close() }
         let output = try pipe()
-        let (lastLine, send) = AsyncStream.makeStream(of: String.self)
-        Thread.detachNewThread { send.yield(readLastLine(of: output.readEnd)) }
+        let (lastLineStream, lastLineContinuation) = AsyncStream.makeStream(of: String.self)
+        Thread.detachNewThread { lastLineContinuation.yield(readLastLine(of: output.readEnd)) }
 
         let result = try await Subprocess.run(
             command.configuration, input: .fileDescriptor(lifeline.readEnd, closeAfterSpawningProcess: true),
@@ -214,9 +223,9 @@ private final class TunnelProcess: Sendable {
         // Limit the wait for the last line, because a child that has left the process group may keep the pipe open.
         Task {
             try await Task.sleep(for: outputTimeout)
-            send.finish()
+            lastLineContinuation.finish()
         }
-        let outputLine = await lastLine.first { _ in true }
+        let outputLine = await lastLineStream.first { _ in true }
         return describe(result.terminationStatus, lastLine: outputLine)
     }
 
@@ -236,6 +245,7 @@ private final class TunnelProcess: Sendable {
         }
     }
 
+    /// Creates a pipe whose ends are closed on `exec`, so that other child processes cannot keep it open.
     private static func pipe() throws -> (readEnd: FileDescriptor, writeEnd: FileDescriptor) {
         let ends = try FileDescriptor.pipe()
         for end in [ends.readEnd, ends.writeEnd] { _ = fcntl(end.rawValue, F_SETFD, FD_CLOEXEC) }

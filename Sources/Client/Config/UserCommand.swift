@@ -69,7 +69,8 @@ package struct UserCommand: Sendable {
         detached.withLock { for leader in $0 { kill(-leader, SIGKILL) } }
     }
 
-    /// Returns the output, at most ``YAMLFile/maxSize`` bytes. Cancelling the caller does not end the command.
+    /// Runs the command and returns its output, at most ``YAMLFile/maxSize`` bytes. Cancelling the caller does not end
+    /// the command.
     ///
     /// - Throws: If the command cannot be started, fails, or exceeds the limit.
     package func run() async throws(Failure) -> [UInt8] {
@@ -83,7 +84,7 @@ package struct UserCommand: Sendable {
         if execution.isCancelled { throw Failure(reason: "it did not finish within \(limitText)") }
         switch result {
         case .success((.exited(0), let output)): return output
-        // POSIX, Shell Command Language §2.8.2.
+        // A shell exits with 127 if it cannot find the command (POSIX, Shell Command Language §2.8.2).
         case .success((.exited(127), _)): throw Failure(reason: "ended with status 127 (command not found)")
         case .success((.exited(let code), _)): throw Failure(reason: "ended with status \(code)")
         // Report a signal as shells do, as 128 plus its number.
@@ -100,6 +101,7 @@ package struct UserCommand: Sendable {
         return seconds < 99.5 ? "\(Int(seconds.rounded()))s" : "\(Int((seconds / 60).rounded()))m"
     }
 
+    /// Describes for the user why a command could not be started, or why its output could not be collected.
     private static func reason(of error: any Error) -> String {
         guard let error = error as? SubprocessError else { return "cannot be run: \(error)" }
         if error.code == .outputLimitExceeded { return "its output is larger than \(YAMLFile.maxSize) bytes" }
@@ -107,6 +109,7 @@ package struct UserCommand: Sendable {
         return "cannot be run: \(cause?.description ?? error.description)"
     }
 
+    /// Chooses the command's standard input, output and error, then runs it and returns its exit status and output.
     private func execute() async throws -> (TerminationStatus, [UInt8]) {
         // A command need not read its input. The write then fails, which must not end this program.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
@@ -119,6 +122,8 @@ package struct UserCommand: Sendable {
         return try await execute(source, output, errors)
     }
 
+    /// Runs the command with these streams. A command without a terminal is listed in `detached` while it runs, so
+    /// that ``killDetached()`` can find it.
     private func execute(
         _ input: some InputProtocol, _ output: some OutputProtocol, _ errors: some ErrorOutputProtocol
     ) async throws -> (TerminationStatus, [UInt8]) {
@@ -132,20 +137,22 @@ package struct UserCommand: Sendable {
         return (result.terminationStatus, result.standardOutput as? [UInt8] ?? [])
     }
 
+    /// The program, arguments and environment to launch. Cancelling the run kills the command at once, together with
+    /// its process group if it has no terminal.
     var configuration: Subprocess.Configuration {
         var options = PlatformOptions()
         options.createSession = !hasTerminal
         options.teardownSequence = [
             .send(signal: .kill, toProcessGroup: !hasTerminal, allowedDurationToNextStep: .zero)
         ]
-        var changes = Dictionary(
+        var environmentChanges = Dictionary(
             uniqueKeysWithValues: variables.map { (Subprocess.Environment.Key(stringLiteral: $0.key), $0.value) })
         // GnuPG's agent would open the terminal named in `GPG_TTY`, and draw its passphrase prompt over the console.
-        if !hasTerminal { changes.updateValue(nil, forKey: "GPG_TTY") }
+        if !hasTerminal { environmentChanges.updateValue(nil, forKey: "GPG_TTY") }
         let program = words.first ?? ""
         return Subprocess.Configuration(
             executable: program.contains("/") ? .path(FilePath(program)) : .name(program),
-            arguments: Arguments(Array(words.dropFirst())), environment: .inherit.updating(changes),
+            arguments: Arguments(Array(words.dropFirst())), environment: .inherit.updating(environmentChanges),
             platformOptions: options)
     }
 

@@ -18,6 +18,7 @@ package struct YAMLFile {
         package var value: Node
     }
 
+    /// Parses the text. `name` identifies the file in errors.
     /// - Throws: If the text is not YAML, or has a field twice.
     package init(_ text: String, name: String) throws(FileError) {
         self.name = name
@@ -58,7 +59,8 @@ package struct YAMLFile {
         return (config ?? home)?.appending(path: "warren")
     }
 
-    /// The fields of a mapping in the order of the file.
+    /// The fields of a mapping in the order of the file. `path` (such as "notify") and `expected` (a description of the
+    /// valid fields) are used only in the error.
     ///
     /// - Throws: If the node is not a mapping.
     package func fields(of node: Node, at path: String?, expected: String) throws(FileError) -> [Field] {
@@ -93,7 +95,7 @@ package struct YAMLFile {
         return texts
     }
 
-    /// Whether a field is set; false for a missing field.
+    /// The value of a Boolean field; false if the field is missing. `path` names the field in the error.
     ///
     /// - Throws: If the value is neither true nor false.
     package func flag(_ node: Node?, at path: String) throws(FileError) -> Bool {

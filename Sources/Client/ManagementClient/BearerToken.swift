@@ -23,6 +23,7 @@ package actor BearerToken {
     private let fetch: Fetch
     private let now: @Sendable () -> Double
     private var fetching: Task<Result<String, EndpointError>, Never>?
+    /// The outcome of the last fetch, when it finished, and when the next one is due, in seconds since 1970.
     private var lastFetch: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
 
     /// Creates the token. `fetch` is not called until the token is first needed.
@@ -34,8 +35,9 @@ package actor BearerToken {
         self.now = now
     }
 
-    /// The token to send.
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if there is none.
+    /// The token to send. The result of the last fetch is reused, even if it is a failure, until a new fetch is due and
+    /// ``shortestPause`` has passed.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the fetch failed or returned an invalid token.
     package func value() async throws(EndpointError) -> String {
         if let lastFetch {
             let isDue = now() >= lastFetch.dueAt
@@ -55,6 +57,8 @@ package actor BearerToken {
         return token == refusedToken ? nil : token
     }
 
+    /// Fetches a token and records the outcome in `lastFetch`. The next fetch is due shortly before the token expires,
+    /// never if its expiry is unknown, and at once after a failure.
     private func renew() async -> Result<String, EndpointError> {
         var result: Result<String, EndpointError>
         var dueAt = -Double.infinity
@@ -83,7 +87,7 @@ package actor BearerToken {
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
         // The three parts are the header, the claims and the signature.
         guard parts.count == 3 else { return nil }
-        // Base64 for URLs, without padding (RFC 7515 §2).
+        // The claims are in URL-safe base64 without padding (RFC 7515 §2), so convert them to standard base64.
         let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/")
         let padding = String(repeating: "=", count: (4 - base64.count % 4) % 4)
         let claims = Data(base64Encoded: base64 + padding)

@@ -23,7 +23,9 @@ actor ClientDirectory {
     private var notBefore = ContinuousClock.now
     private var isLoading = false
 
-    /// Returns the cached names. Reloads them first if one of these connections is missing or the list is old.
+    /// Returns the cached client names by connection name. If one of these connections is missing or the list is old,
+    /// this first starts a reload and waits for it for up to ``patience``. No reload starts while another is running,
+    /// or during the pause after one.
     func names(for connections: [String], load: @escaping Load) async -> [String: ClientName] {
         let isOld = loadedAt.map { $0 + Self.lifetime < .now } ?? true
         let needsReload = connections.contains { isOld || names[$0] == nil }
@@ -43,6 +45,7 @@ actor ClientDirectory {
         return names
     }
 
+    /// Reloads the names and sets the earliest time for the next reload, which is later after a slow or failed request.
     private func refresh(_ load: Load) async {
         let start = ContinuousClock.now
         // A failure must not hide the channels and consumers: the screen then shows addresses instead of names.
@@ -67,18 +70,24 @@ extension RemoteEndpoint {
         await addingClientNames(to: channels, at: \.connectionDetails)
     }
 
+    /// Returns the items with the `client` of their `details` filled in, if the client of that connection is known.
     func addingClientNames<Item>(to items: [Item], at details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
-        // The `connection_details` of a channel or of a stream's client have the connection's name in `name`.
-        func connection(_ item: Item) -> String? { item[keyPath: details].flatMap { $0.connectionName ?? $0.name } }
-        let names = await names(for: items.compactMap(connection))
+        // A consumer's details have the connection's name in `connectionName`. The details of a channel or of a
+        // stream's client have it in `name`.
+        func connectionName(of item: Item) -> String? {
+            item[keyPath: details].flatMap { $0.connectionName ?? $0.name }
+        }
+        let clientsByConnection = await clientNames(for: items.compactMap(connectionName))
         return items.map { item in
             var item = item
-            if let name = connection(item).flatMap({ names[$0] }) { item[keyPath: details]?.client = name }
+            if let connection = connectionName(of: item), let client = clientsByConnection[connection] {
+                item[keyPath: details]?.client = client
+            }
             return item
         }
     }
 
-    private func names(for connections: [String]) async -> [String: ClientName] {
+    private func clientNames(for connections: [String]) async -> [String: ClientName] {
         await clients.names(for: connections) { [self] () throws(EndpointError) in
             try await get(
                 "/api/connections?columns=name,client_properties", "the list of connections", tag: "monitoring")

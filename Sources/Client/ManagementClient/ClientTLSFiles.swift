@@ -1,6 +1,6 @@
 import NIOSSL
 
-/// The PEM files with which a client speaks HTTPS, named as in RabbitMQ's URIs.
+/// The PEM files that a client uses for TLS. They correspond to the TLS parameters of RabbitMQ's URIs.
 package struct ClientTLSFiles: Hashable, Sendable {
     /// The authorities to trust (`cacertfile`); nil for those of the system.
     package var authorities: String?
@@ -16,7 +16,8 @@ package struct ClientTLSFiles: Hashable, Sendable {
         self.key = key
     }
 
-    /// Reads the files.
+    /// Builds a client's TLS configuration from the files.
+    /// - Throws: ``ConfigurationError/unreadable(file:)`` if a file is missing or does not hold the expected PEM data.
     func configuration() throws(ConfigurationError) -> TLSConfiguration {
         func read<Value>(_ file: String, _ load: (String) throws -> Value) throws(ConfigurationError) -> Value {
             do { return try load(file) } catch { throw .unreadable(file: file) }

@@ -1,7 +1,8 @@
 import WarrenManagementModel
 
 extension EndpointCapabilities {
-    /// What a remote endpoint can do, by the product and version its overview names.
+    /// Derives what a remote broker can do from the product and version in its overview. A broker that names no product
+    /// is taken to be RabbitMQ.
     init(remote overview: Overview) {
         if let version = overview.lavinmqVersion {
             self.init(product: .lavinMQ, version: version, sortsAndFilters: true, hasPolicies: true)

@@ -41,6 +41,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         result = client.eventLoopGroup.any().makePromise()
     }
 
+    /// Sends the request. If `result` is completed early, by the deadline or by cancellation, the request is cancelled.
     func start() {
         result.futureResult.whenComplete { _ in
             self.isOver = true
@@ -49,6 +50,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         send()
     }
 
+    /// Makes one attempt at the request, unless `result` is already complete.
     private func send() {
         guard !isOver else { return }
         sentAt = nil
@@ -59,25 +61,28 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
             self.task = nil
             switch outcome {
             case .success: self.finish()
-            case .failure(let error): self.handle(error)
+            case .failure(let error): self.retryOrFail(after: error)
             }
         }
     }
 
+    /// Completes `result` with the reply and the time it took. If no reply has arrived, it fails as a closed
+    /// connection.
     private func finish() {
         guard var reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
         reply.time = sentAt?.duration(to: .now) ?? .zero
         result.succeed(reply)
     }
 
-    private func handle(_ error: any Error) {
+    /// Handles a failed attempt: sends the request again if that is safe, and otherwise completes `result`.
+    private func retryOrFail(after error: any Error) {
         let clientError = error as? HTTPClientError
         // The pool gives up waiting for a free connection after the connect timeout. Queue the request again, because
         // its own timeout is longer.
         if clientError == .getConnectionFromPoolTimeout { return send() }
-        // The pool also reports `connectTimeout` when its wait ends just before this request's connection attempt
-        // fails. Retry once to get the attempt's real error. A timeout that comes sooner belongs to another request's
-        // attempt, and is final.
+        // A `connectTimeout` after the full wait may come from the pool, just before this request's own connection
+        // attempt would have failed. One retry then reveals the real error. A `connectTimeout` that comes sooner is the
+        // result of another request's connection attempt, so it is not retried.
         let isPoolTimeout =
             clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
         // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). Only a GET is
@@ -117,18 +122,20 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         reply = HTTPTransport.Reply(
             status: Int(head.status.code), body: ByteBuffer(), retryAfter: head.headers.first(name: "Retry-After"),
             location: head.headers.first(name: "Location"))
-        return check(size: head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0, on: task.eventLoop)
+        let announcedSize = head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0
+        return checkSizeLimit(announcedSize, on: task.eventLoop)
     }
 
     func didReceiveBodyPart(task: HTTPClient.Task<Void>, _ piece: ByteBuffer) -> EventLoopFuture<Void> {
         if let sink, isSuccess { sink(piece) } else { reply?.body.writeImmutableBuffer(piece) }
         bodyBytes += piece.readableBytes
-        return check(size: bodyBytes, on: task.eventLoop)
+        return checkSizeLimit(bodyBytes, on: task.eventLoop)
     }
 
     func didFinishRequest(task: HTTPClient.Task<Void>) {}
 
-    private func check(size: Int, on loop: any EventLoop) -> EventLoopFuture<Void> {
+    /// Returns a failed future, which aborts the request, if a body of `size` bytes is over the limit.
+    private func checkSizeLimit(_ size: Int, on loop: any EventLoop) -> EventLoopFuture<Void> {
         let limit = isSuccess ? limits.maxReplySize : RemoteLimits.maxErrorBodySize
         return size > limit ? loop.makeFailedFuture(TooLarge()) : loop.makeSucceededVoidFuture()
     }

@@ -20,7 +20,7 @@ extension HTTPTransport {
         let reason = reason(of: reply)
         switch reply.status {
         case 401 where Self.isAboutLogin(reason): return .unauthorized(address)
-        // RabbitMQ answers 401, not 403, where a user it accepts lacks a tag or a vhost.
+        // RabbitMQ answers 401 instead of 403 if a logged-in user lacks a tag or access to a vhost.
         case 401, 403:
             // If the reason is "User not authorised to access virtual host", the user lacks a permission, not a tag.
             return .forbidden(request.resource, tagNeeded: reason.hasSuffix("virtual host") ? nil : request.tagNeeded)
@@ -28,7 +28,7 @@ extension HTTPTransport {
         case 400, 405, 409, 412, 421, 422:
             let what = [request.doing, request.resource].compactMap { $0 }.joined(separator: " ")
             return .refused(what, reason: reason)
-        case 429: return .throttled(retryAfter: reply.retryAfter.flatMap(Self.wait))
+        case 429: return .throttled(retryAfter: reply.retryAfter.flatMap(Self.retryDelay))
         case 300..<400: return .server(status: reply.status, reason: redirection(of: request, to: reply.location))
         default: return .server(status: reply.status, reason: reason)
         }
@@ -83,6 +83,7 @@ extension HTTPTransport {
         }
     }
 
+    /// Whether the error's type is declared in the module NIOSSL, whose errors share no common type.
     private static func isTLS(_ error: any Error) -> Bool { String(reflecting: type(of: error)).hasPrefix("NIOSSL.") }
 
     /// Classifies an error of the TLS layer; nil for any other error. BoringSSL's error codes are available only as
@@ -128,11 +129,12 @@ extension HTTPTransport {
     /// Whether a 401 means that the login failed, as opposed to a logged-in user lacking a permission. Examples are
     /// "Login failed", "User can only log in via localhost", and a proxy's own error page.
     private static func isAboutLogin(_ reason: String) -> Bool {
-        !["User not authorised", "Not ", "Access ", "ACCESS_REFUSED"].contains { reason.hasPrefix($0) }
+        let permissionErrorPrefixes = ["User not authorised", "Not ", "Access ", "ACCESS_REFUSED"]
+        return !permissionErrorPrefixes.contains { reason.hasPrefix($0) }
     }
 
-    /// `Retry-After` in seconds (RFC 9110 §10.2.3); a date is ignored.
-    private static func wait(_ text: String) -> Duration? {
+    /// Parses a `Retry-After` header that gives seconds (RFC 9110 §10.2.3); nil if it gives a date.
+    private static func retryDelay(_ text: String) -> Duration? {
         UInt32(text).map { .seconds(Int64($0)) }
     }
 
@@ -150,7 +152,7 @@ extension HTTPTransport {
         // Make port 80 explicit, because Warren reads an http address without a port as port 15672.
         if parts.scheme == "http", parts.port == nil { parts.port = 80 }
         let destination = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
-        let base = destination.hasSuffix(path) ? String(destination.dropLast(path.count)) : "that address"
-        return "it redirects to \(destination); use \(base) if that is correct"
+        let suggestedAddress = destination.hasSuffix(path) ? String(destination.dropLast(path.count)) : "that address"
+        return "it redirects to \(destination); use \(suggestedAddress) if that is correct"
     }
 }

@@ -51,7 +51,7 @@ final class HTTPTransport: Sendable {
 
     /// Creates one decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed while it
     /// set up the decoder's generic class.
-    private static let firstDecoder: Void = { _ = ByteToMessageHandler(HTTPResponseDecoder()) }()
+    private static let warmUpDecoderOnce: Void = { _ = ByteToMessageHandler(HTTPResponseDecoder()) }()
 
     let limits: RemoteLimits
     let url: EndpointURL
@@ -59,8 +59,9 @@ final class HTTPTransport: Sendable {
     let obstacle: RemoteEndpoint.Obstacle
     /// The login to send; nil if the server needs none, such as a Prometheus endpoint.
     private let credentials: Credentials?
-    private let reading: HTTPClient
-    private let changing: HTTPClient
+    /// The client for GET requests. All others use `changeClient`, which has its own connections and limits.
+    private let readClient: HTTPClient
+    private let changeClient: HTTPClient
 
     var address: String { url.address }
 
@@ -70,7 +71,7 @@ final class HTTPTransport: Sendable {
         tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?,
         obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
     ) {
-        Self.firstDecoder
+        Self.warmUpDecoderOnce
         self.obstacle = obstacle
         self.proxy = proxy
         self.url = url
@@ -80,10 +81,10 @@ final class HTTPTransport: Sendable {
         // Each client has a single event loop, so that an exchange needs no lock.
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         configuration.connectionPool.idleTimeout = Self.idleTimeout
-        reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+        readClient = HTTPClient(eventLoopGroup: loop, configuration: configuration)
         configuration.connectionPool.idleTimeout = Self.idleTimeoutForChanges
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.changesInFlight
-        changing = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+        changeClient = HTTPClient(eventLoopGroup: loop, configuration: configuration)
     }
 
     /// The settings that the client for reading and the client for changes share.
@@ -117,6 +118,8 @@ final class HTTPTransport: Sendable {
         return configuration
     }
 
+    /// Checks that the subject alternative names of the peer's certificate match `host`. If they do not, this closes
+    /// the channel and throws.
     private static func checkCertificate(of channel: any Channel, for host: HostName) throws {
         if let entries = try channel.pipeline.syncOperations.nioSSL_peerCertificate()?._subjectAlternativeNames() {
             let names = entries.filter { $0.nameType == .dnsName }.map { Array($0.contents) }
@@ -130,10 +133,11 @@ final class HTTPTransport: Sendable {
 
     deinit { shutdown() }
 
-    /// Cancels all requests and begins to close the connections. Waiting for that could take the whole connect timeout.
+    /// Cancels all requests and begins to close the connections. It does not wait until they are closed, because that
+    /// could take the whole connect timeout.
     func shutdown() {
         // The only error is that the client was shut down before.
-        for client in [reading, changing] { client.shutdown { _ in } }
+        for client in [readClient, changeClient] { client.shutdown { _ in } }
     }
 
     /// Sends a request and returns its reply.
@@ -162,6 +166,8 @@ final class HTTPTransport: Sendable {
         return try await exchange(request, "Bearer " + newToken)
     }
 
+    /// Sends a request with this `Authorization` header and returns the reply, whatever its status. Nothing is sent
+    /// while `obstacle` reports a reason, such as a tunnel that is down.
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
         if let reason = obstacle() { throw .unreachable(address, reason: .other(reason), atProxy: true) }
         do {
@@ -169,7 +175,7 @@ final class HTTPTransport: Sendable {
                 url: address + request.path, method: request.method, headers: headers(of: request, authorization),
                 body: request.body.map { .byteBuffer($0) })
             let exchange = HTTPExchange(
-                message, client: request.method == .GET ? reading : changing, limits: limits, sink: request.sink)
+                message, client: request.method == .GET ? readClient : changeClient, limits: limits, sink: request.sink)
             return try await run(exchange)
         } catch {
             throw endpointError(error, of: request)
@@ -209,11 +215,12 @@ final class HTTPTransport: Sendable {
         try decode(reply.body, what: what)
     }
 
+    /// Decodes a JSON body. `what` names the content in the error, such as "the overview".
     static func decode<Value: Decodable>(_ body: ByteBuffer, what: String) throws(EndpointError) -> Value {
         do {
             return try JSONDecoder().decode(Value.self, from: body.withUnsafeReadableBytes { Data($0) })
         } catch let error as DecodingError {
-            throw .malformed("\(what): \(error.place)")
+            throw .malformed("\(what): \(error.problemAndPath)")
         } catch {
             throw .malformed("\(what) is not JSON")
         }
@@ -230,7 +237,7 @@ final class HTTPTransport: Sendable {
 
 extension DecodingError {
     /// What is wrong and where, without the value itself.
-    fileprivate var place: String {
+    fileprivate var problemAndPath: String {
         let (problem, context): (String, Context) =
             switch self {
             case .typeMismatch(_, let context): ("a value of the wrong type", context)
@@ -239,7 +246,7 @@ extension DecodingError {
             case .dataCorrupted(let context): ("not JSON, or cut off", context)
             @unknown default: ("unreadable", Context(codingPath: [], debugDescription: ""))
             }
-        let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
+        let path = context.codingPath.map { key in key.intValue.map(String.init) ?? key.stringValue }
         return path.isEmpty ? problem : "\(problem) at \(path.joined(separator: "."))"
     }
 }

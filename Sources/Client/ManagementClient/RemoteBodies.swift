@@ -157,6 +157,7 @@ enum RemoteList<Item: Decodable & Sendable>: Decodable {
         }
     }
 
+    /// This list with other items. A page keeps its page number and page count.
     func replacingItems<Other>(by others: [Other]) -> RemoteList<Other> {
         guard case .page(let page) = self else { return .whole(others) }
         var other = page.replacingItems(by: others)
@@ -193,7 +194,7 @@ extension QueuePageRequest {
         return scope + "?" + query.joined(separator: "&")
     }
 
-    /// The path of the whole list.
+    /// The path of the unpaged list of queues, in the request's vhost or in all vhosts.
     var scope: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
 
     /// The request with its name filter adapted to non-ASCII letters. RabbitMQ compares bytes and ignores the case of
@@ -203,9 +204,10 @@ extension QueuePageRequest {
         let isASCII = nameFilter.utf8.allSatisfy { $0 < 0x80 }
         if isASCII { return self }
         var request = self
-        // `\Q` and `\E` enclose literal text.
-        let text = nameFilter.replacing(#"\E"#, with: #"\E\\E\Q"#)
-        request.nameFilter = "(*UTF)" + (usesRegex ? nameFilter : #"\Q\#(text)\E"#)
+        // A plain filter is made literal by enclosing it in `\Q` and `\E`. A `\E` inside it would end the literal
+        // early, so it is written as an escaped backslash and an E between two literals.
+        let escapedFilter = nameFilter.replacing(#"\E"#, with: #"\E\\E\Q"#)
+        request.nameFilter = "(*UTF)" + (usesRegex ? nameFilter : #"\Q\#(escapedFilter)\E"#)
         request.usesRegex = true
         return request
     }

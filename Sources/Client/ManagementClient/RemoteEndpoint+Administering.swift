@@ -55,8 +55,9 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Removes a binding. A binding that the broker did not list has no properties key, so the broker is asked for the
-    /// key first.
+    /// Removes a binding. The API identifies a binding by its `properties_key`. If this binding has none, the key is
+    /// first looked up among the broker's bindings with the same source and destination.
+    /// - Throws: `notFound` if the binding does not exist.
     package func unbind(_ binding: BindingInfo) async throws(EndpointError) {
         let path = Self.path(between: binding)
         var key = binding.propertiesKey
@@ -74,6 +75,7 @@ extension RemoteEndpoint {
                 doing: "removing"))
     }
 
+    /// Publishes a message, and returns whether it was routed to at least one queue.
     /// - Throws: `notFound` if the exchange does not exist.
     package func publish(
         _ message: OutgoingMessage, vhost: String, exchange: String
@@ -121,12 +123,14 @@ extension RemoteEndpoint {
                 doing: "closing", headers: [("X-Reason", reason)]))
     }
 
+    /// The API path of an object in a vhost. `kind` is the part after `/api/`, such as "queues".
     static func path(_ kind: String, _ id: ObjectID) -> String {
         // The default exchange's empty name cannot be used in a path.
         let name = kind == "exchanges" && id.name.isEmpty ? "amq.default" : id.name
         return "/api/\(kind)/\(id.vhost.percentEncoded)/\(name.percentEncoded)"
     }
 
+    /// How error messages name an object, such as "queue 'orders' in vhost '/'".
     static func title(_ kind: String, _ id: ObjectID) -> String { "\(kind) '\(id.name)' in vhost '\(id.vhost)'" }
 
     private static func path(between binding: BindingInfo) -> String {

@@ -14,10 +14,10 @@ extension RemoteEndpoint: QueueCounting {
         var downNodes: [String] = []
         /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
-        /// The queues of a vhost that are on nodes without metrics. `beside` lists the other nodes, whose metrics could
-        /// be read at the time.
+        /// The queues of a vhost that are on nodes without metrics. `answeringNodes` lists the other nodes, whose
+        /// metrics could be read at the time.
         var queuesOnNodesWithoutMetrics:
-            (entries: [QueueCounts.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
+            (entries: [QueueCounts.Entry], vhost: String?, answeringNodes: [String], at: ContinuousClock.Instant)?
     }
 
     /// How long the list of vhosts is cached, and so how long queues stay visible after a permission is revoked.
@@ -30,6 +30,8 @@ extension RemoteEndpoint: QueueCounting {
         let capabilities = try await capabilities()
         switch try await scrape(vhost: vhost, capabilities) {
         case .success(var census):
+            // Report each node that is known to be down as missing for that reason, in place of any error from its
+            // metrics.
             for node in recent.withLock({ $0.downNodes }) where !census.answeringNodes.contains(node) {
                 census.missing.removeAll { $0.node == node }
                 census.missing.append(.init(node: node, reason: "it is down"))
@@ -43,6 +45,8 @@ extension RemoteEndpoint: QueueCounting {
         }
     }
 
+    /// Counts the queues through the management API; nil if the broker answers with status 500. `reason` says why the
+    /// metrics could not be used, and is recorded in the result.
     private func censusFromManagementAPI(vhost: String?, because reason: String) async throws(EndpointError)
         -> QueueCounts?
     {
@@ -73,6 +77,8 @@ extension RemoteEndpoint: QueueCounting {
     {
         var missingEntries = try await listCounts(vhost: vhost, exceptOn: census.answeringNodes)
         var census = census
+        // Prefer a metrics entry that has a node, because it comes from the queue's leader. An entry without a node
+        // comes from a follower and has no message counts, so the management API's entry replaces it.
         let countedIDs = Set(census.entries.lazy.filter { $0.node != nil }.map(\.id))
         missingEntries.removeAll { countedIDs.contains($0.id) }
         let missingIDs = Set(missingEntries.map(\.id))
@@ -81,12 +87,13 @@ extension RemoteEndpoint: QueueCounting {
         return census
     }
 
-    /// The counts of the queues on all nodes but these, from the management API or from a recent reply of it.
+    /// The counts of the queues that are not on `answeringNodes`, from the management API. The last result is reused
+    /// for a while if it was for the same vhost and nodes.
     private func listCounts(vhost: String?, exceptOn answeringNodes: [String]) async throws(EndpointError)
         -> [QueueCounts.Entry]
     {
         if let cache = recent.withLock({ $0.queuesOnNodesWithoutMetrics }), cache.vhost.exact == vhost.exact,
-            cache.beside == answeringNodes,
+            cache.answeringNodes == answeringNodes,
             .now - cache.at < QueueCounts.missingNodesInterval
         {
             return cache.entries
@@ -98,6 +105,10 @@ extension RemoteEndpoint: QueueCounting {
         return entries
     }
 
+    /// Counts the queues from the Prometheus metrics, in the vhosts in which the user has a permission. A failure in
+    /// the result says why the metrics cannot be used.
+    ///
+    /// - Throws: If the overview or the list of vhosts is needed and cannot be read.
     private func scrape(
         vhost: String?, _ capabilities: EndpointCapabilities
     ) async throws(EndpointError) -> Result<QueueCounts, MetricsScraper.Failure> {
@@ -123,6 +134,7 @@ extension RemoteEndpoint: QueueCounting {
         return await scrape(permittedVhosts, only: vhost, overview, on: capabilities.product)
     }
 
+    /// Reads the metrics of all nodes, or those on LavinMQ's management port, for the queues in `permittedVhosts`.
     private func scrape(
         _ permittedVhosts: Set<ExactName>, only vhost: String?, _ overview: Overview,
         on product: EndpointCapabilities.Product

@@ -9,7 +9,7 @@ extension RemoteEndpoint: Configuring {
     package func settings(
         _ kinds: [Setting.Kind], vhost: String?, name: String?
     ) async throws(EndpointError) -> [Setting] {
-        // Throws `notFound` if the vhost does not exist.
+        // This request is made only to throw `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
         var allSettings: [Setting] = []
         // The list of users also contains their limits, so request it only once if both kinds are wanted.
@@ -22,9 +22,10 @@ extension RemoteEndpoint: Configuring {
             let matchesVhost = vhost == nil || !id.kind.isOfVhost || id.vhost.exact == vhost.exact
             let matchesName = name == nil || id.name.exact == name.exact
             return kinds.contains(id.kind) && matchesVhost && matchesName
-        }.sorted { $0.id.order < $1.id.order }
+        }.sorted { $0.id.sortKey < $1.id.sortKey }
     }
 
+    /// All settings of one kind, in all vhosts. For users and for user limits, the result contains both kinds.
     private func everySetting(_ kind: Setting.Kind) async throws(EndpointError) -> [Setting] {
         switch kind {
         case .user, .userLimit:
@@ -67,13 +68,14 @@ extension RemoteEndpoint: Configuring {
     package func set(_ settings: [Setting]) async throws(EndpointError) {
         for setting in settings {
             var id = setting.id
-            // The exchange of a topic permission is in the body.
+            // A topic permission's exchange (its `detail`) is sent in the body, so leave it out of the path.
             if id.kind == .topicPermission { id.detail = nil }
             let resource = id.kind == .vhost ? "vhost '\(id.vhost)'" : id.description
             try await change(.PUT, id.path, resource, tag: id.kind.tag, body: try await body(of: setting))
         }
     }
 
+    /// The body of the PUT request that stores a setting.
     private func body(of setting: Setting) async throws(EndpointError) -> any Encodable {
         switch setting {
         case .user(let user):
@@ -88,6 +90,7 @@ extension RemoteEndpoint: Configuring {
         case .userLimit(let limit), .vhostLimit(let limit): return ["value": limit.value]
         case .globalParameter(let parameter): return parameter
         case .vhost(let vhost): return VhostBody(vhost)
+        // The request replaces the vhost's description and tags, so send the current ones with it.
         case .tracing(let vhost): return VhostBody(try await metadata(of: vhost), tracing: true)
         case .permission(let permission): return permission
         case .topicPermission(let permission): return permission
@@ -109,6 +112,7 @@ extension RemoteEndpoint: Configuring {
             case .topicPermission where id.detail == "":
                 throw .notBegun(
                     "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
+            // An ID that names no limit stands for all limits of its user or vhost.
             case .userLimit where id.detail == nil, .vhostLimit where id.detail == nil:
                 let limits = try await settings([id.kind], vhost: nil, name: id.name).map(\.id)
                 try await clear(limits.filter { $0.vhost.exact == id.vhost.exact })
@@ -146,7 +150,7 @@ extension RemoteEndpoint: Configuring {
 
     /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag administrator.
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
-        // Throws `notFound` if the vhost does not exist.
+        // This request is made only to throw `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
         return try await get(Self.definitionsPath(vhost), "the definitions", tag: "administrator")
     }
@@ -226,7 +230,7 @@ private struct VhostBody: Encodable {
 }
 
 extension Setting.ID {
-    /// Its path in the management API.
+    /// The setting's path in the management API.
     fileprivate var path: String {
         let (collection, parts): (String, [String]) =
             switch kind {
@@ -242,7 +246,7 @@ extension Setting.ID {
         return "/api/\(collection)/" + (parts + [detail].compactMap { $0 }).map(\.percentEncoded).joined(separator: "/")
     }
 
-    fileprivate var order: (String, UInt8, String, String) { (vhost, kind.rawValue, name, detail ?? "") }
+    fileprivate var sortKey: (String, UInt8, String, String) { (vhost, kind.rawValue, name, detail ?? "") }
 }
 
 extension Setting.Kind {

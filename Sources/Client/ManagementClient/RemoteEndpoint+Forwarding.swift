@@ -4,7 +4,7 @@ package import WarrenManagementModel
 /// Shovels and federation links. The lists are requested for all vhosts, so that 404 can only mean a missing plugin.
 extension RemoteEndpoint: Forwarding {
     /// Lists the shovels. A user without the tag "policymaker" gets their status, but not their definitions.
-    /// - Throws: `forbidden` without the tag policymaker.
+    /// - Throws: `forbidden` without the tag monitoring (on LavinMQ, policymaker), `refused` if the plugin is missing.
     package func shovels() async throws(EndpointError) -> [ShovelInfo] {
         let tag = try await capabilities().shovelTag.rawValue
         // Read the definitions before the status. In the other order, a shovel created between the two requests would
@@ -50,6 +50,7 @@ extension RemoteEndpoint: Forwarding {
                 tagNeeded: "policymaker"))
     }
 
+    /// Reads a list that a plugin provides. A 404 becomes an error that tells the user to enable `plugin`.
     private func list<Item: Decodable & Sendable>(
         _ path: String, _ resource: String, plugin: String, tag: String
     ) async throws(EndpointError) -> [Item] {

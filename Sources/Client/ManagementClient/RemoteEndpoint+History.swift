@@ -2,6 +2,8 @@ package import WarrenManagementModel
 
 /// The recent history of metrics, which RabbitMQ and LavinMQ keep as samples.
 extension RemoteEndpoint: HistoryKeeping {
+    /// Reads the broker's samples for a chart, oldest first. They cover the last hour for the overview and for a
+    /// queue's one-hour chart, and the last minute otherwise.
     /// - Throws: `notFound` if the object does not exist.
     package func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample] {
         let (path, series) =
@@ -13,14 +15,14 @@ extension RemoteEndpoint: HistoryKeeping {
             case .channel(let name): ("/api/channels/\(name.percentEncoded)", ["msg_rates"])
             case .node(let name): ("/api/nodes/\(name.percentEncoded)", ["node_stats"])
             }
-        // Both parameters are in seconds.
+        // Reads the last `span` seconds, with one sample every `step` seconds.
         func read(span: Int, step: Int) async throws(EndpointError) -> [KeptSample] {
             let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
             return KeptSample.all(
                 in: try await get("\(path)?\(query)", "the history", tag: "management"), span: span, step: step)
         }
-        // Only the overview and a queue's one-hour chart need more than the last minute.
-        let needsWholeHour = subject == .overview || subject == subject.queue.map(ChartSubject.queueHour)
+        let isQueueHourChart = if case .queueHour = subject { true } else { false }
+        let needsWholeHour = subject == .overview || isQueueHourChart
         guard needsWholeHour else {
             return try await read(span: 65, step: 5)
         }
@@ -40,7 +42,8 @@ extension KeptSample {
     /// The seconds between the values in a log of LavinMQ.
     private static let logStep = 5
 
-    /// Extracts the samples from the API's reply about one object, oldest first.
+    /// Extracts the samples from the API's reply about one object, oldest first. They cover the last `span` seconds, at
+    /// intervals of `step` seconds.
     ///
     /// RabbitMQ sends `samples` of gauges and counters, newest first, with timestamps from its own clock. That clock
     /// may differ from the local one, so the newest sample counts as now. LavinMQ sends a `log` of gauges and rates,
@@ -52,20 +55,21 @@ extension KeptSample {
         for figure in Figure.allCases {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
             let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
+            // LavinMQ's log has a fixed interval, so it can be used only if that is the requested step.
             for (stepsAgo, value) in zip(figuresByAge.indices, (log?.items ?? []).reversed()) where step == logStep {
                 figuresByAge[stepsAgo][figure] = value.figure
             }
             let samples = timedSamples(in: details)
-            if !samples.isEmpty { timedSeries.append((figure, figure.isLevel ? samples : rates(of: samples))) }
+            if !samples.isEmpty { timedSeries.append((figure, figure.isGauge ? samples : rates(of: samples))) }
         }
-        place(timedSeries, in: &figuresByAge, step: step)
-        return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map {
-            KeptSample(age: .seconds($0.offset * step), figures: $0.element)
+        storeByAge(timedSeries, in: &figuresByAge, step: step)
+        return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map { stepsAgo, figures in
+            KeptSample(age: .seconds(stepsAgo * step), figures: figures)
         }
     }
 
     /// Stores each timed sample under its age, which is counted in steps.
-    private static func place(_ timedSeries: [TimedSeries], in figuresByAge: inout [[Figure: Double]], step: Int) {
+    private static func storeByAge(_ timedSeries: [TimedSeries], in figuresByAge: inout [[Figure: Double]], step: Int) {
         // A queue's gauges may have one more sample than its counters, with a timestamp in the future. So take the
         // earliest of the newest timestamps as now.
         let now = timedSeries.compactMap { $0.samples.first?.time }.min() ?? 0
@@ -87,7 +91,8 @@ extension KeptSample {
         }
     }
 
-    /// The change per second up to each sample of a counter. A counter that fell was reset, and has no rate there.
+    /// Converts a counter's samples, newest first, into rates per second. A sample gets no rate if the counter was
+    /// reset since the one before, or if the two are less than a second apart.
     private static func rates(of samples: [(time: Double, value: Double)]) -> [(time: Double, value: Double)] {
         zip(samples, samples.dropFirst()).compactMap { new, old in
             guard new.time - old.time >= 1, new.value >= old.value else { return nil }
@@ -97,7 +102,7 @@ extension KeptSample {
 }
 
 extension KeptSample.Figure {
-    fileprivate var isLevel: Bool { [.ready, .unacknowledged, .memory, .freeDisk].contains(self) }
+    fileprivate var isGauge: Bool { [.ready, .unacknowledged, .memory, .freeDisk].contains(self) }
 }
 
 extension JSONValue {

@@ -32,6 +32,8 @@ extension RemoteEndpoint {
         let page: Page<ConnectionInfo> = try await list(
             "/api/connections", request, what: "the list of connections", name: \.name, vhost: \.vhost,
             tag: "monitoring")
+        // With its metrics collector disabled, RabbitMQ lists no connections, so they are requested user by user
+        // instead.
         guard page.totalCount == 0, areStatisticsOff else { return page }
         return request.page(of: try await trackedConnections(), name: \.name, vhost: \.vhost)
     }
@@ -109,12 +111,12 @@ extension RemoteEndpoint {
         // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
         let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
         let defaultExchanges: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
+        // If the list has more than one page, a missing exchange proves nothing, so no vhost counts as closed.
         return defaultExchanges.isWhole
             ? Set(names.map(\.exact)).subtracting(defaultExchanges.items.map(\.vhost.exact)) : []
     }
 
-    /// One page of a list. If the broker sends the whole list, the page is cut out here. `/api/exchanges/VHOST` lists
-    /// the exchanges of one vhost, but connections and channels need `/api/vhosts/VHOST/KIND`.
+    /// The requested page of a list, or the first page if the list has shrunk and that page no longer exists.
     private func list<Item: Decodable & Sendable>(
         _ path: String, _ request: ListRequest, what: String, name: (Item) -> String,
         vhost vhostOf: (Item) -> String?, tag: String
@@ -128,10 +130,14 @@ extension RemoteEndpoint {
         }
     }
 
+    /// Requests one page of a list. If the broker sends the whole list instead, it is filtered and paged here, using
+    /// `name` and `vhostOf`. `what` and `tag` are for error messages.
     private func page<Item: Decodable & Sendable>(
         _ path: String, _ request: ListRequest, _ what: String, _ name: (Item) -> String,
         _ vhostOf: (Item) -> String?, _ tag: String
     ) async throws(EndpointError) -> Page<Item> {
+        // A vhost's exchanges are at `/api/exchanges/VHOST`, but its connections and channels are at
+        // `/api/vhosts/VHOST/KIND`.
         var scopedPath = path
         if let vhost = request.vhost {
             scopedPath =

@@ -12,8 +12,8 @@ extension RemoteEndpoint {
         if queue.node == nil { queue.node = lavinMQ?.node }
     }
 
-    /// LavinMQ counts every unroutable message as returned, although it returns only the mandatory ones. Warren counts
-    /// them as dropped instead, so that a loss never looks harmless.
+    /// On LavinMQ, moves the count of returned messages to the count of dropped ones, so that a loss never looks
+    /// harmless. LavinMQ counts every unroutable message as returned, although it returns only the mandatory ones.
     func countReturnsAsDrops(in stats: inout MessageStats) {
         guard lavinMQ != nil, stats.dropUnroutable == nil else { return }
         stats.dropUnroutable = stats.returnUnroutable

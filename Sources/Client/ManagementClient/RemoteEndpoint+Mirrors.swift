@@ -8,7 +8,7 @@ extension RemoteEndpoint: MirrorSynchronising {
         try await act("sync", on: QueueID(vhost: vhost, name: queue))
     }
 
-    /// Stops the copying.
+    /// Stops copying the queue's messages to its mirrors.
     package func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError) {
         try await act("cancel_sync", on: QueueID(vhost: vhost, name: queue))
     }

@@ -23,6 +23,7 @@ extension RemoteEndpoint {
         var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/certificate-expiration/\(days)/days", resource: "the certificates",
             tagNeeded: "management")
+        // The health check answers 503 if it finds such a certificate, and lists it in the body.
         request.answeringStatus = 503
         do throws(EndpointError) {
             let check: CertificateCheck = try HTTPTransport.decode(try await perform(request), what: request.resource)
@@ -32,7 +33,8 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Counts the refused logins on each node that has a listener (`GET /api/auth/attempts/NODE`).
+    /// Counts the refused logins on each node that has a listener (`GET /api/auth/attempts/NODE`). Returns nil if the
+    /// user is known to lack the tag monitoring.
     package func refusedLogins() async throws(EndpointError) -> [RefusedLogins]? {
         guard try await capabilities().user?.has(.monitoring) != false else { return nil }
         var refusals: [RefusedLogins] = []
@@ -64,6 +66,7 @@ private struct LoginAttempts: Decodable {
 struct CertificateCheck: Decodable {
     private var expired: [[String: JSONValue]]?
 
+    /// One entry for each listener's certificate or CA file that has expiry dates, with the earliest of them.
     var certificates: [ExpiringCertificate] {
         (expired ?? []).flatMap { listener in
             ["certfile", "cacertfile"].compactMap { key -> ExpiringCertificate? in
@@ -76,7 +79,7 @@ struct CertificateCheck: Decodable {
         }
     }
 
-    /// Reads a time in UTC such as "2027-01-04 6:53:14". RabbitMQ does not pad the hour.
+    /// Parses a UTC time such as "2027-01-04 6:53:14" into seconds since 1970. RabbitMQ does not pad the hour.
     private static func time(_ text: String) -> Double? {
         let numbers = text.split { !$0.isNumber }.compactMap { Int16($0) }.map(Int.init)
         guard numbers.count == 6 else { return nil }

@@ -12,12 +12,13 @@ extension RemoteEndpoint: NodeAsking {
     /// Checks whether a node responds; a nil `neighbour` means the endpoint's own node. RabbitMQ 4.1 and later answer
     /// this health check without a login and do not log it. For older releases, any reply counts as a heartbeat.
     package func heartbeat(of neighbour: String?) async -> Heartbeat {
-        guard let transport = links.heartbeats(to: neighbour) else { return .refused }
+        guard let transport = links.heartbeatTransport(to: neighbour) else { return .refused }
         do throws(EndpointError) {
             _ = try await transport.perform(
                 HTTPTransport.Request(method: .GET, path: "/api/health/checks/is-in-service", resource: "its health"))
             return .answers
         } catch {
+            // The statuses 502 and 504 come from a proxy that cannot reach the node or gets no reply from it.
             return switch error {
             case .server(503, _): .outOfService
             case .timedOut, .cancelled, .server(504, _): .silent
@@ -27,6 +28,8 @@ extension RemoteEndpoint: NodeAsking {
         }
     }
 
+    /// The status of each member of a quorum queue. Unless the broker is known to be version 4.3 or later, the request
+    /// gets a longer timeout, because older versions wait longer for an unresponsive member.
     /// - Throws: `forbidden` without the tag monitoring.
     package func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
         let broker = cachedCapabilities.withLock { $0 } ?? links.identity.withLock { $0 }
@@ -64,6 +67,8 @@ extension RemoteEndpoint: NodeAsking {
         try await ask("/api/nodes?disable_stats=true", "the list of nodes", over: links.slowStatus)
     }
 
+    /// Sends a GET request over one of the status transports, which have their own connections and timeouts, and
+    /// decodes its JSON reply. `resource` names the object in errors.
     private func ask<Value: Decodable>(_ path: String, _ resource: String, over link: HTTPTransport)
         async throws(EndpointError) -> Value
     {
@@ -83,6 +88,8 @@ extension RemoteEndpoint: NodeAsking {
         return readings.isEmpty ? nil : QueueCounts(readings).entries
     }
 
+    /// Reads one family of metrics from these nodes. The result is empty if metrics are switched off, or if the
+    /// overview and the vhosts have not been read yet.
     func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
         // Use the last overview and vhosts, because new requests for them may hang.
         let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
@@ -135,7 +142,9 @@ final class NodeLinks: Sendable {
 
     var neighbours: [String] { neighbourLinks.withLock { $0.keys.sorted() } }
 
-    func heartbeats(to neighbour: String?) -> HTTPTransport? {
+    /// The transport for heartbeats to a neighbour, or to the endpoint's own node for nil. Returns nil for an unknown
+    /// neighbour.
+    func heartbeatTransport(to neighbour: String?) -> HTTPTransport? {
         guard let neighbour else { return ownLink }
         return neighbourLinks.withLock { $0[neighbour] }
     }
@@ -159,14 +168,19 @@ final class NodeLinks: Sendable {
         let url = ownLink.url
         guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
             let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
-            address.user == nil, address.path == url.path, heartbeats(to: node)?.url != address
+            heartbeatTransport(to: node)?.url != address
         else { return }
+        // The broker supplies the host, so skip one that would add a login to the URL or change its path.
+        guard address.user == nil, address.path == url.path else { return }
         do {
             let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
             let link = HTTPTransport(
                 address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
                 obstacle: ownLink.obstacle)
-            neighbourLinks.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
+            neighbourLinks.withLock { linksByNode in
+                let isKnownNode = linksByNode[node] != nil
+                if isKnownNode || linksByNode.count < Self.maxNeighbours { linksByNode[node] = link }
+            }
         } catch {
             // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
         }

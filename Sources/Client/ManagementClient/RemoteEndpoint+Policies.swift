@@ -42,7 +42,7 @@ extension RemoteEndpoint {
         let queues: [QueueInfo] = try await get(
             "/api/queues\(scope)?columns=vhost,name,messages,message_bytes,message_bytes_persistent",
             Self.scope(vhost) ?? "the list of queues", tag: "management")
-        return queues.filter { $0.messages ?? 0 > 0 }
+        return queues.filter { ($0.messages ?? 0) > 0 }
     }
 
     /// - Throws: `refused` if the broker rejects the definition, `forbidden` without the tag policymaker.

@@ -15,6 +15,8 @@ extension RemoteEndpoint {
         }
         return try await readWithFallback(.queues) { withStatistics throws(EndpointError) in
             if withStatistics, !areStatisticsOff { return try await queues(request, capabilities) }
+            // The statistics are off or failing. Request only the message counts, and add the settings that such a page
+            // lacks.
             var totalsRequest = request
             totalsRequest.withStatistics = false
             var page = try await queues(totalsRequest, capabilities)
@@ -43,6 +45,8 @@ extension RemoteEndpoint {
         ).items
     }
 
+    /// Requests a page in the way that this broker supports. If sorting fails with status 500, or did so within
+    /// ``sortRetry``, the page is returned unsorted.
     private func queues(
         _ request: QueuePageRequest, _ capabilities: EndpointCapabilities
     ) async throws(EndpointError) -> Page<QueueInfo> {
@@ -87,6 +91,7 @@ extension RemoteEndpoint {
         return page
     }
 
+    /// The requested page, or the first page if the list has shrunk and that page no longer exists.
     private func existingPage(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         do throws(EndpointError) {
             return try await page(request)
@@ -97,6 +102,8 @@ extension RemoteEndpoint {
         }
     }
 
+    /// Requests one page, and fills in the node of queues that lack one. If the broker sends the whole list instead, it
+    /// is sorted and paged here.
     private func page(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let list: RemoteList<QueueInfo> = try await getList(request.path, Self.listTitle(request), tag: "management")
         var page: Page<QueueInfo>

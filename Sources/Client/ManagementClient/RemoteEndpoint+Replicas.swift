@@ -38,6 +38,7 @@ extension RemoteEndpoint: ReplicaInspecting {
                 tagNeeded: "administrator"))
     }
 
+    /// Sends a request about the member on `node` to the quorum queue's path plus `pathSuffix`.
     private func change(
         _ method: HTTPMethod, _ vhost: String, _ queue: String, _ pathSuffix: String, _ node: String
     ) async throws(EndpointError) {

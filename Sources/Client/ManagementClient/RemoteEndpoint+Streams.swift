@@ -1,10 +1,11 @@
 package import WarrenManagementModel
 
 extension RemoteEndpoint: StreamInspecting {
-    /// The streams, with their clients where the broker has the plugin `rabbitmq_stream_management`.
+    /// Lists the streams, up to one page of them. Their readers and publishers are included if the broker has the
+    /// plugin `rabbitmq_stream_management`.
     package func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        let queues = try await queuesWithStreams(scope, Self.scope(vhost) ?? "the list of streams")
+        let queues = try await queuesIncludingStreams(scope, Self.scope(vhost) ?? "the list of streams")
         var streams = Array(queues.filter { $0.queue.type == .stream }.prefix(EndpointCapabilities.largestPage))
         guard !streams.isEmpty,
             let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
@@ -19,7 +20,10 @@ extension RemoteEndpoint: StreamInspecting {
         return streams
     }
 
-    private func queuesWithStreams(_ scope: String, _ resource: String) async throws(EndpointError) -> [StreamInfo] {
+    /// A list of queues that includes the streams, and may include other types too. `scope` is the vhost's part of the
+    /// path, or empty for all vhosts.
+    private func queuesIncludingStreams(_ scope: String, _ resource: String) async throws(EndpointError) -> [StreamInfo]
+    {
         // LavinMQ's queues have no type to sort by.
         guard try await capabilities().product == .rabbitMQ else {
             return try await get("/api/queues\(scope)", resource, tag: "management")
@@ -31,7 +35,8 @@ extension RemoteEndpoint: StreamInspecting {
         return page.items
     }
 
-    /// The clients of each stream; nil if the broker does not know the path.
+    /// The "consumers" or "publishers" (`kind`) of the stream protocol, grouped by their stream; nil if the broker
+    /// lacks the plugin that lists them.
     private func clients<Client: Decodable & Sendable>(
         _ kind: String, _ scope: String, _ stream: (Client) -> ObjectID
     ) async throws(EndpointError) -> [ObjectID: [Client]]? {

@@ -5,14 +5,16 @@ extension RemoteEndpoint: Surveying {
     /// proxies.
     private static let maxFilterLength = 3_500
 
-    private static func query(_ series: String...) -> String {
+    /// The query string that asks for the recent samples of these series, such as "lengths" or "msg_rates".
+    private static func samplesQuery(_ series: String...) -> String {
         "?" + series.map { "\($0)_age=\(KeptCounters.span)&\($0)_incr=\(KeptCounters.step)" }.joined(separator: "&")
     }
 
     /// Reads a queue with its recent samples (`GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`).
     package func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters) {
         let answer: QueueWithSamples = try await get(
-            Self.path("queues", id) + Self.query("lengths", "msg_rates"), Self.title("queue", id), tag: "management")
+            Self.path("queues", id) + Self.samplesQuery("lengths", "msg_rates"), Self.title("queue", id),
+            tag: "management")
         var queue = answer.queue
         if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
         return (queue, answer.samples.counters)
@@ -30,7 +32,8 @@ extension RemoteEndpoint: Surveying {
         let pageSize = min(2 * ids.count, EndpointCapabilities.largestPage)
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
         let page: Page<QueueWithSamples> = try await get(
-            "/api/queues" + Self.query("lengths", "msg_rates") + paging, "the history of the queues", tag: "management")
+            "/api/queues" + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
+            tag: "management")
         return page.items.filter { ids.contains($0.queue.id) }.map { ($0.queue, $0.samples.counters) }
     }
 
@@ -45,7 +48,8 @@ extension RemoteEndpoint: Surveying {
         return "^(\(names.joined(separator: "|")))$".percentEncoded
     }
 
-    /// A regular expression that matches a name, and possibly others: any byte but a letter or a digit is a wildcard.
+    /// A regular expression that matches a name, and possibly others. Every byte except an ASCII letter or digit
+    /// becomes a wildcard, so nothing needs escaping.
     private static func pattern(matching name: String) -> String {
         String(
             name.utf8.map { byte in
@@ -67,12 +71,12 @@ extension RemoteEndpoint: Surveying {
 
     /// Reads a node's recent samples (`GET /api/nodes/NAME` with `node_stats_age`).
     package func past(ofNode name: String) async throws(EndpointError) -> KeptCounters {
-        let path = "/api/nodes/\(name.percentEncoded)" + Self.query("node_stats")
+        let path = "/api/nodes/\(name.percentEncoded)" + Self.samplesQuery("node_stats")
         return (try await get(path, "node '\(name)'", tag: "monitoring") as Samples).counters
     }
 
     private func past(_ path: String, _ resource: String, tag: String) async throws(EndpointError) -> KeptCounters {
-        (try await get(path + Self.query("msg_rates"), resource, tag: tag) as Samples).counters
+        (try await get(path + Self.samplesQuery("msg_rates"), resource, tag: tag) as Samples).counters
     }
 
     /// Lists the connections of one user (`GET /api/connections/username/NAME`).
@@ -113,6 +117,8 @@ extension RemoteEndpoint: Surveying {
         try await streamClients("publishers")
     }
 
+    /// Lists the "consumers" or "publishers" (`kind`) of the stream protocol; nil if the broker lacks the plugin for
+    /// it.
     private func streamClients<Client: Decodable & Sendable>(_ kind: String) async throws(EndpointError) -> [Client]? {
         do throws(EndpointError) {
             return try await get("/api/stream/\(kind)", "the \(kind) of streams", tag: "management")
@@ -148,10 +154,10 @@ private struct Samples: Decodable {
         init?(intValue: Int) { nil }
     }
 
-    private static let levels = [
+    private static let gaugeNames = [
         "messages", "messages_ready", "messages_unacknowledged", "mem_used", "disk_free", "fd_used",
     ]
-    private static let counts = [
+    private static let counterNames = [
         "publish", "confirm", "deliver_get", "deliver_no_ack", "get_no_ack", "get_empty", "ack", "redeliver",
         "drop_unroutable", "return_unroutable",
     ]
@@ -162,7 +168,7 @@ private struct Samples: Decodable {
         let object = try decoder.container(keyedBy: Name.self)
         let stats = try? object.nestedContainer(keyedBy: Name.self, forKey: Name(stringValue: "message_stats"))
         var samplesByName: [String: [Details.Sample]] = [:]
-        for (container, names) in [(object, Self.levels), (stats, Self.counts)] {
+        for (container, names) in [(object, Self.gaugeNames), (stats, Self.counterNames)] {
             for name in names {
                 // A metric without samples is left out, and the diagnosis reports that its history is missing.
                 samplesByName[name] = try? container?.decode(Details.self, forKey: Name(stringValue: name + "_details"))
@@ -170,12 +176,14 @@ private struct Samples: Decodable {
             }
         }
         let now = Self.currentTimestamp(in: samplesByName, hasCounters: stats != nil)
-        let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > now ?? .max }.map(\.sample) }
+        // Drop the samples that lie in the future, so that the same index means the same time in every series.
+        let cutoff = now ?? .max
+        let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > cutoff }.map(\.sample) }
         counters = KeptCounters(figures: figures)
     }
 
-    /// The newest timestamp that is not in the future. A queue's gauges have one more sample than its counters, and
-    /// that sample's timestamp is in the future.
+    /// The timestamp after which samples lie in the future; nil if there are no samples. A queue's gauges have one more
+    /// sample than its counters, and that sample's timestamp is in the future.
     private static func currentTimestamp(in samplesByName: [String: [Details.Sample]], hasCounters: Bool) -> Int? {
         let newestTimestamps = samplesByName.values.compactMap(\.first?.timestamp)
         if Set(newestTimestamps).count > 1 { return newestTimestamps.min() }

@@ -47,7 +47,8 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
         }
     }
 
-    /// Finds out which of its optional features a Warren has.
+    /// Finds out whether a Warren broker has policies, fault injection and a timeline, by requesting the path of each.
+    /// The capabilities of any other product are returned unchanged.
     func probe(_ capabilities: EndpointCapabilities) async throws(EndpointError) -> EndpointCapabilities {
         guard capabilities.product == .warren else { return capabilities }
         var capabilities = capabilities

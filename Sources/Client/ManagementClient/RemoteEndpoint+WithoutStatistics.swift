@@ -21,6 +21,7 @@ extension RemoteEndpoint {
     /// The answers that RabbitMQ can also give without its statistics database.
     enum Statistics { case overview, nodes, queues }
 
+    /// Whether the last request for these statistics failed, and did so within ``failureLifetime``.
     func areFailing(_ statistics: Statistics) -> Bool {
         guard let failedAt = failedStatistics.withLock({ $0[statistics] }) else { return false }
         return .now - failedAt < Self.failureLifetime
@@ -31,7 +32,8 @@ extension RemoteEndpoint {
 
     static func query(withStatistics: Bool) -> String { withStatistics ? "" : "?disable_stats=true" }
 
-    /// Reads something with its statistics, or without them while the broker answers those with status 500.
+    /// Calls `read` with statistics, and again without them if the broker answers with status 500. After such a
+    /// failure, this kind of statistics is not requested for ``statisticsRetry``.
     func readWithFallback<Value>(
         _ statistics: Statistics, _ read: (_ withStatistics: Bool) async throws(EndpointError) -> Value
     ) async throws(EndpointError) -> Value {
@@ -75,14 +77,16 @@ extension RemoteEndpoint {
             queues[index].operatorPolicy = queueSettings.operatorPolicy
             queues[index].members = queues[index].members ?? queueSettings.members
         }
+        // A queue that has settings but is missing from the complete list is on a node that is down.
         if isCompleteList { queues += settings.values.filter { !pageIDs.contains($0.id) }.sorted { $0.id < $1.id } }
         let isUnsorted = page.isUnsorted
         page = page.replacingItems(by: queues)
         page.isUnsorted = isUnsorted
     }
 
-    /// The settings of a vhost's queues. The cached ones are reused, unless they contain a queue that `allQueueIDs`
-    /// lacks: only a new list shows whether that queue was deleted or its node is down.
+    /// The settings of a vhost's queues, from the cache if it is recent. `allQueueIDs` lists all queues that were just
+    /// reported, or is nil if that list was partial. If a cached queue is not among them, the settings are reloaded to
+    /// find out whether it was deleted or its node is down.
     private func queueSettings(in vhost: String?, allQueueIDs: Set<QueueID>?) async throws(EndpointError)
         -> [QueueID: QueueInfo]
     {
@@ -92,7 +96,8 @@ extension RemoteEndpoint {
             guard let allQueueIDs else { return cache.queues }
             if cache.queues.keys.allSatisfy(allQueueIDs.contains) { return cache.queues }
         }
-        let freshSettings = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+        let queues = try await everyQueue(vhost: vhost)
+        let freshSettings = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { _, last in last })
         recent.withLock { $0.settings = (freshSettings, vhost, .now) }
         return freshSettings
     }

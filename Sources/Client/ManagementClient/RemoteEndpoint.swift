@@ -27,7 +27,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     let recent = Mutex(Recent())
     let cachedCapabilities = Mutex<EndpointCapabilities?>(nil)
     /// The versions of the nodes that were running when the nodes were last listed.
-    private let releases = Mutex<Set<String>?>(nil)
+    private let nodeVersions = Mutex<Set<String>?>(nil)
     private let replies = ReplyCache()
     /// Whether a proxy decodes `%2F` in paths; nil until a request needs to know.
     private let decodesSlashes = Mutex<Bool?>(nil)
@@ -78,7 +78,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = cachedCapabilities.withLock({ $0 }) { return capabilities }
-        var capabilities = try await probe(EndpointCapabilities(remote: try await firstOverview()))
+        var capabilities = try await probe(EndpointCapabilities(remote: try await overviewOfVerifiedBroker()))
         capabilities.user = try await user()
         cachedCapabilities.withLock { $0 = capabilities }
         return capabilities
@@ -86,7 +86,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// Reads the overview and checks that it comes from a broker, because any kind of server may listen at an address
     /// that the user typed.
-    private func firstOverview() async throws(EndpointError) -> Overview {
+    private func overviewOfVerifiedBroker() async throws(EndpointError) -> Overview {
         let reason: String
         do throws(EndpointError) {
             let overview = try await overview()
@@ -115,13 +115,15 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
     }
 
-    /// `GET /api/overview`. If the broker's statistics are failing, the overview comes without them.
+    /// Reads the overview (`GET /api/overview`), without statistics if those are failing. The reply is also kept for
+    /// other requests, and its listeners tell this endpoint where to send heartbeats to the other nodes.
     package func overview() async throws(EndpointError) -> Overview {
         var overview: Overview = try await readWithFallback(.overview) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/overview" + Self.query(withStatistics: withStatistics), "the overview", tag: "management")
         }
         recent.withLock { $0.overview = overview }
+        // While the statistics of queues are failing, callers should behave as if statistics were switched off.
         if areFailing(.queues) { overview.statisticsDisabled = true }
         links.addNeighbours(from: overview)
         countReturnsAsDrops(in: &overview.messageStats)
@@ -148,12 +150,15 @@ package final class RemoteEndpoint: Inspecting, Administering {
         throw failure
     }
 
+    /// Lists the nodes, sorted by name. This also records which nodes are down, and discards the cached capabilities
+    /// after an upgrade.
     /// - Throws: `forbidden` without the tag monitoring.
     package func nodes() async throws(EndpointError) -> [NodeInfo] {
         var nodes: [NodeInfo] = try await readWithFallback(.nodes) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/nodes" + Self.query(withStatistics: withStatistics), "the list of nodes", tag: "monitoring")
         }
+        // A reply without statistics lacks the alarms, so they take another request.
         if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         discardCapabilitiesIfVersionsChanged(on: nodes)
@@ -163,10 +168,12 @@ package final class RemoteEndpoint: Inspecting, Administering {
     private func discardCapabilitiesIfVersionsChanged(on nodes: [NodeInfo]) {
         let versions = Set(nodes.compactMap(\.version))
         guard !versions.isEmpty else { return }
-        let previousVersions = releases.withLock { exchange(&$0, with: versions) }
+        let previousVersions = nodeVersions.withLock { exchange(&$0, with: versions) }
         if let previousVersions, previousVersions != versions { cachedCapabilities.withLock { $0 = nil } }
     }
 
+    /// Reads one queue, and fills in what the broker's reply may lack: its node (on LavinMQ), its message counts
+    /// (without statistics), and the client names of its consumers.
     /// - Throws: `notFound` if the queue does not exist.
     package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let id = QueueID(vhost: vhost, name: name)
@@ -201,7 +208,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
                 resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "deleting"))
     }
 
-    /// Removes the ready messages of a queue. RabbitMQ does not say how many it removed.
+    /// Removes the ready messages of a queue. Always returns nil, because RabbitMQ does not say how many it removed.
     /// - Throws: `notFound` if the queue does not exist.
     package func purgeQueue(vhost: String, name: String) async throws(EndpointError) -> Int? {
         try await send(
@@ -213,9 +220,12 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     // MARK: Requests
 
-    /// Names the vhost of a list in errors: the vhost may not exist, or the user may have no permission in it.
+    /// How errors name a list that is limited to one vhost, such as "vhost 'a'"; nil for all vhosts. Such a request
+    /// usually fails because the vhost does not exist or the user has no permission in it.
     static func scope(_ vhost: String?) -> String? { vhost.map { "vhost '\($0)'" } }
 
+    /// Sends a GET request and decodes its JSON reply. `resource` (such as "the overview") and `tag` (the user tag that
+    /// the request requires) are used only in error messages.
     func get<Value: Decodable & Sendable>(
         _ path: String, _ resource: String, tag: String
     ) async throws(EndpointError) -> Value {
@@ -242,6 +252,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
         _ = try await perform(request)
     }
 
+    /// Sends a request and records how long its reply took.
+    /// - Throws: `notBegun` if the broker would apply the request to the wrong object, or the transport's error.
     func perform(_ request: HTTPTransport.Request) async throws(EndpointError) -> HTTPTransport.Reply {
         if let problem = try await addressingProblem(of: request) {
             throw .notBegun(
@@ -258,17 +270,17 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
     }
 
-    /// Why the broker would apply a request to another object than its path names; nil if it would not.
+    /// Why the broker would apply a request to a different object from the one in its path; nil if the path is safe.
     private func addressingProblem(of request: HTTPTransport.Request) async throws(EndpointError) -> String? {
         if let problem = request.namingProblem { return problem }
-        guard request.path.prefix(while: { $0 != "?" }).contains("%2F"), try await hasDecodingProxy() else {
-            return nil
-        }
+        let hasEncodedSlash = request.path.prefix(while: { $0 != "?" }).contains("%2F")
+        guard hasEncodedSlash, try await hasDecodingProxy() else { return nil }
         return "a proxy decodes %2F, so names with a slash cannot be addressed; make it pass the URI unchanged "
             + "(nginx: $request_uri in proxy_pass; Apache: nocanon and AllowEncodedSlashes NoDecode)"
     }
 
-    /// Detects whether a proxy decodes `%2F`, by requesting a path that exists only after such decoding.
+    /// Detects whether a proxy decodes `%2F`, by requesting a path that exists only after such decoding. A definite
+    /// answer is cached.
     private func hasDecodingProxy() async throws(EndpointError) -> Bool {
         if let cachedAnswer = decodesSlashes.withLock({ $0 }) { return cachedAnswer }
         let request = HTTPTransport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")
@@ -277,6 +289,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
             _ = try HTTPTransport.decode(try await transport.perform(request), what: request.resource) as EndpointUser
         } catch {
             switch error {
+            // The path was not recognised. Statuses from 502 up mean that the broker is unavailable, which proves
+            // nothing.
             case .notFound, .refused, .forbidden, .malformed, .server(..<502, _): isDecoded = false
             // Either the login or this path is refused. The caller's own request will show which.
             case .unauthorized: return false
@@ -295,6 +309,8 @@ extension HTTPTransport.Request {
         if let problem = names.lazy.compactMap({ String($0).urlProblem }).first { return problem }
         // The first segment is `api`, and the second is the kind of object.
         let kind = names.dropFirst().first
+        // The broker changes these objects through AMQP methods, which cannot name a queue or exchange with a line
+        // break.
         guard method != .GET, ["queues", "exchanges", "bindings"].contains(kind) else { return nil }
         return names.lazy.compactMap {
             String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r").amqpProblem

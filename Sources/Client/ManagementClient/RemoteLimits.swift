@@ -1,4 +1,4 @@
-/// How long a remote endpoint may take and how much it may send.
+/// The timeouts, the reply size limit and the number of concurrent requests of a remote endpoint.
 package struct RemoteLimits: Hashable, Sendable {
     /// Time to open the connection, TLS included.
     package var connectTimeout: Duration

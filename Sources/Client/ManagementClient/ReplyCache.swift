@@ -21,6 +21,10 @@ final class ReplyCache: Sendable {
 
     private let entries = Mutex<[String: Entry]>([:])
 
+    /// Decodes the list in a reply. If the body equals the last one for the same path, the cached list is returned.
+    /// Otherwise only the objects whose bytes have changed are decoded.
+    ///
+    /// - Parameter lifetime: How long the list stays in the cache.
     /// - Parameter convert: Converts an item as the broker sent it into the item that is cached and returned.
     func list<Sent: Decodable & Sendable, Item>(
         in body: ByteBuffer, for request: HTTPTransport.Request, lifetime: Duration, convert: (Sent) -> Item
@@ -49,7 +53,8 @@ final class ReplyCache: Sendable {
             sentItem.map(convert) ?? lastIndexByHash[hash].map { lastItems[$0] }
         }
         guard items.count == hashes.count, items.count == changedList.items.count else {
-            // The reply is not a plain list of objects.
+            // The byte ranges do not match the decoded items, so the reply is not a plain list of objects. Decode all
+            // of it, and do not cache it.
             let wholeList: RemoteList<Sent> = try HTTPTransport.decode(body, what: request.resource)
             return wholeList.replacingItems(by: wholeList.items.map(convert))
         }
@@ -58,6 +63,7 @@ final class ReplyCache: Sendable {
         return list
     }
 
+    /// Stores an entry with a new expiry time, and drops the entries that have expired.
     private func keep(_ entry: Entry, for path: String, lifetime: Duration) {
         let now = ContinuousClock.now
         entries.withLock { entries in

@@ -25,7 +25,8 @@ package struct ShovelMover: MessageMoving {
     /// Creates a mover that uses the first of these endpoints that answers.
     package init(endpoints: [RemoteEndpoint]) { self.endpoints = endpoints }
 
-    /// Moves messages; see ``MessageMoving``.
+    /// Moves the messages with a shovel, which is created at the first endpoint that can be reached. `endpoint` is used
+    /// only to check that a shovel is safe for this order.
     /// - Throws: If a shovel cannot carry out the order, if the broker has no shovel plugin, or if it refuses.
     package func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
@@ -45,7 +46,7 @@ package struct ShovelMover: MessageMoving {
         let (responsiveIndex, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
         for endpoint in endpoints[responsiveIndex...] {
             do throws(EndpointError) {
-                return try await endpoint.shovel(
+                return try await endpoint.runShovel(
                     order, to: target, as: name, every: Self.interval, patience: Self.patience, report: report)
             } catch .unreachable(let address, let reason, let atProxy) {
                 failure = .unreachable(address, reason: reason, atProxy: atProxy)
@@ -56,11 +57,14 @@ package struct ShovelMover: MessageMoving {
 }
 
 extension RemoteEndpoint {
-    fileprivate func shovel(
+    /// Creates a shovel with this name and follows it until it has finished. Cancelling the task deletes the shovel.
+    /// Once the shovel has started, an error is reported in the tally instead of being thrown.
+    fileprivate func runShovel(
         _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let readyAtStart = try await readyCount(of: order.from)
+        // The shovel's message limit is capped at the ready count, so there is nothing to move.
         if readyAtStart == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
         let path = Self.path("parameters/shovel", id)
@@ -73,6 +77,7 @@ extension RemoteEndpoint {
                     path, order, from: readyAtStart, every: interval, patience: patience, &tally, report)
             } catch .cancelled {
                 try await deleteShovel(at: path)
+                // The messages that the shovel had in flight may now be in both queues.
                 tally.unsure = MoveOrder.window
             }
         } catch {
@@ -92,7 +97,8 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Follows a shovel until it has finished; deletes it if it moves nothing for too long.
+    /// Polls until the shovel at `path` has deleted itself, and reports its progress, which is estimated from how far
+    /// the source queue has shrunk. If that estimate does not change for `patience`, the shovel is deleted.
     private func followShovel(
         _ path: String, _ order: MoveOrder, from readyAtStart: Int, every interval: Duration, patience: Duration,
         _ tally: inout MoveTally, _ report: @Sendable (MoveTally) -> Void
@@ -116,8 +122,8 @@ extension RemoteEndpoint {
         tally.moved = min(order.count, readyAtStart)
     }
 
-    /// The number of ready messages. For a classic queue it is exact only in a reply without statistics, and RabbitMQ
-    /// 3.10 has such replies only for lists.
+    /// The number of ready messages in a queue. It is read from the queue list without statistics, because only a reply
+    /// without statistics is exact for a classic queue, and RabbitMQ 3.10 has such replies only for lists.
     private func readyCount(of id: QueueID) async throws(EndpointError) -> Int {
         let queue = try await listedQueue(id, withStatistics: false)
         // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.

@@ -5,27 +5,30 @@ package import WarrenProxy
 
 /// The AMQP addresses of a broker: those that the user gave, else the listeners that the broker reports.
 package struct AMQPAddresses: Sendable {
+    /// One management API of the broker, with its address and login.
     package typealias Management = (endpoint: RemoteEndpoint, url: EndpointURL, credentials: Credentials)
 
     /// The addresses from `--amqp` or the context. If there are none, the broker is asked for its listeners.
     package let configured: [AMQPURI]
-    private let places: [Management]
+    private let managementAPIs: [Management]
     /// Whether a password may go unencrypted to another machine.
     private let allowsInsecure: Bool
     /// The TLS files of the management API, which are used for AMQP too.
     private let tls: ClientTLSFiles
     private let proxies: ProxyRules
 
-    /// An address without a user gets the login of the first management endpoint.
+    /// Parses the AMQP addresses that the user gave. An address without a user gets the login of the first management
+    /// endpoint.
     /// - Throws: As ``AMQPURI/read(_:user:password:allowsInsecure:proxies:management:)``.
     package init(
-        _ texts: [String], beside places: [Management], allowsInsecure: Bool, tls: ClientTLSFiles, proxies: ProxyRules
+        _ texts: [String], beside managementAPIs: [Management], allowsInsecure: Bool, tls: ClientTLSFiles,
+        proxies: ProxyRules
     ) throws {
-        self.places = places
+        self.managementAPIs = managementAPIs
         self.allowsInsecure = allowsInsecure
         self.tls = tls
         self.proxies = proxies
-        guard let (endpoint, url, login) = places.first else { throw ConfigurationError.notAnAddress }
+        guard let (endpoint, url, login) = managementAPIs.first else { throw ConfigurationError.notAnAddress }
         let hooks = ConnectionHooks(obstacle: endpoint.obstacle)
         configured = try AMQPURI.read(
             texts, user: login.user, password: login.password, allowsInsecure: allowsInsecure, proxies: proxies,
@@ -41,10 +44,11 @@ package struct AMQPAddresses: Sendable {
     /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management
     ///   API.
     package func find() async throws(EndpointError) -> [AMQPURI] {
-        let usesToken = places.first?.credentials.token != nil
+        // With a token, even configured addresses need a management endpoint, which reports the token's user name.
+        let usesToken = managementAPIs.first?.credentials.token != nil
         guard configured.isEmpty || usesToken else { return configured }
-        let (index, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
-        let addresses = configured.isEmpty ? [try address(at: places[index], in: overview)] : configured
+        let (index, overview) = try await RemoteEndpoint.firstOverview(of: managementAPIs.map(\.endpoint))
+        let addresses = configured.isEmpty ? [try address(at: managementAPIs[index], in: overview)] : configured
         return try await withToken(addresses, at: index)
     }
 
@@ -53,11 +57,11 @@ package struct AMQPAddresses: Sendable {
     package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
         guard configured.isEmpty else { return try await find().map { (nil, $0) } }
         var listeners: [(node: String?, address: AMQPURI)] = []
-        for (index, place) in places.enumerated() {
-            let hasAlternative = !listeners.isEmpty || index < places.count - 1
+        for (index, api) in managementAPIs.enumerated() {
+            let hasAlternative = !listeners.isEmpty || index < managementAPIs.count - 1
             do throws(EndpointError) {
-                let overview = try await place.endpoint.overview()
-                let addresses = try await withToken([try address(at: place, in: overview)], at: index)
+                let overview = try await api.endpoint.overview()
+                let addresses = try await withToken([try address(at: api, in: overview)], at: index)
                 listeners += addresses.map { (overview.node, $0) }
             } catch let error where error.isUnanswered && hasAlternative {
                 // This node is down, and another one may answer.
@@ -66,14 +70,16 @@ package struct AMQPAddresses: Sendable {
         return listeners
     }
 
+    /// Gives the addresses that have no user the token login of the management API at `index`. They are returned
+    /// unchanged if that API uses a password.
     private func withToken(_ addresses: [AMQPURI], at index: Int) async throws(EndpointError) -> [AMQPURI] {
-        guard let token = places[index].credentials.token else { return addresses }
+        guard let token = managementAPIs[index].credentials.token else { return addresses }
         // RabbitMQ takes the token as the password and ignores the user name (https://www.rabbitmq.com/docs/oauth2).
         // The name must still be that of the token's user, because a move compares it with the `user-id` of messages.
-        let user = try await places[index].endpoint.capabilities().user?.name ?? ""
+        let user = try await managementAPIs[index].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
-        // If the source of the token fails, the old token is used until it expires.
-        let hooks = ConnectionHooks(obstacle: places[index].endpoint.obstacle) { try? await token.value() }
+        // The closure supplies a fresh token later. If it cannot get one, the old token is used until it expires.
+        let hooks = ConnectionHooks(obstacle: managementAPIs[index].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address
             if address.user.isEmpty {
@@ -88,35 +94,41 @@ package struct AMQPAddresses: Sendable {
     /// Describes, for a dialog, the AMQP addresses that go with this management endpoint; nil if none is known.
     package func describe(at endpoint: String, _ overview: Overview?) -> String? {
         guard configured.isEmpty else { return configured.map(\.description).joined(separator: " or ") }
-        guard let overview, let place = places.first(where: { $0.endpoint.address == endpoint }) else { return nil }
-        return try? address(at: place, in: overview).description
+        guard let overview, let api = managementAPIs.first(where: { $0.endpoint.address == endpoint }) else {
+            return nil
+        }
+        return try? address(at: api, in: overview).description
     }
 
-    private func address(at place: Management, in overview: Overview) throws(EndpointError) -> AMQPURI {
+    /// The address of the AMQP listener of the node that sent the overview, with the host and login of its management
+    /// API.
+    /// - Throws: `noUsableListener` if no listener is reported, or if the password would be sent unencrypted without
+    ///   the user's consent.
+    private func address(at api: Management, in overview: Overview) throws(EndpointError) -> AMQPURI {
         func port(_ name: String) -> Int? {
             let ownListeners = overview.listeners.filter { $0.node == nil || $0.node == overview.node }
             return ownListeners.first { $0.protocol == name }?.port
         }
         let plainPort = port("amqp")
         let tlsPort = port("amqp/ssl")
-        let host = place.url.hostName.text
-        let isPrivate = proxies.isPrivate(place.url.hostName)
+        let host = api.url.hostName.text
+        let isPrivate = proxies.isPrivate(api.url.hostName)
         func uri(_ port: Int, _ tls: AMQPURI.TLS?) -> AMQPURI {
             var uri = AMQPURI(
-                host: host, port: port, user: place.credentials.user, password: place.credentials.password, tls: tls)
-            uri.proxy = place.endpoint.proxy
-            uri.hooks = ConnectionHooks(obstacle: place.endpoint.obstacle)
+                host: host, port: port, user: api.credentials.user, password: api.credentials.password, tls: tls)
+            uri.proxy = api.endpoint.proxy
+            uri.hooks = ConnectionHooks(obstacle: api.endpoint.obstacle)
             return uri
         }
-        // Use the TLS listener if there is one, unless plain AMQP is available and the management API is itself used
-        // unencrypted over a private connection.
-        if let tlsPort, plainPort == nil || place.url.isEncrypted || !isPrivate {
+        // Plain AMQP is preferred only where the management API is itself used unencrypted over a private connection.
+        let prefersPlain = plainPort != nil && !api.url.isEncrypted && isPrivate
+        if let tlsPort, !prefersPlain {
             return uri(tlsPort, .init()).using(tls)
         }
         guard let plainPort else {
             throw .noUsableListener(
                 host: host,
-                reason: "\(place.endpoint.address) does not report its listeners to this user; "
+                reason: "\(api.endpoint.address) does not report its listeners to this user; "
                     + "set amqp in that broker's context, or use --amqp")
         }
         guard isPrivate || allowsInsecure else {

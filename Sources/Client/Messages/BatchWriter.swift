@@ -13,7 +13,7 @@ final class BatchWriter: Sendable {
     /// Nil until the file is opened. After one failure every later batch fails too.
     private let file = Mutex<Result<MessageFileWriter, MessageFileError>?>(nil)
 
-    /// `open` is called before the first batch.
+    /// Creates a writer that calls `open` only when it has its first message to write.
     init(open: @escaping Open) { self.open = open }
 
     init(_ writer: MessageFileWriter) {
@@ -56,7 +56,8 @@ final class BatchWriter: Sendable {
         }
     }
 
-    /// Returns the file once all batches are written; nil if it was never opened.
+    /// Writes the remaining messages, then returns the file's writer or the error that ended the writing; nil if the
+    /// file was never opened.
     func finish() async -> Result<MessageFileWriter, MessageFileError>? {
         await withCheckedContinuation { continuation in
             flush { [self] _ in continuation.resume(returning: file.withLock { $0 }) }

@@ -35,8 +35,8 @@ struct BrokerProof {
     private var overview: Overview?
     private var mayDeclare = false
 
-    /// Prepares the proof. If `onlyReads` is true, it declares no queue on the broker. It then waits for the management
-    /// API to list the connection, which may take several seconds.
+    /// Prepares the proof by reading the broker's overview and nodes. With `onlyReads`, the proof declares no queue. It
+    /// waits instead for the management API to list the connection, which may take several seconds.
     init(_ origin: MessageMover.Origin, at endpoint: any Inspecting, onlyReads: Bool) async {
         self.origin = origin
         self.endpoint = endpoint
@@ -50,8 +50,9 @@ struct BrokerProof {
         mayDeclare = nodes.isEmpty || hasMajority
     }
 
-    /// Opens a connection and checks which broker it reaches. If the address `isProven` already, only the cluster name
-    /// is compared.
+    /// Opens a connection and checks that it reaches the broker behind the management endpoint: first with a temporary
+    /// queue, and if that is inconclusive, by finding the connection in the broker's list. If neither decides, only an
+    /// address that the user gave is accepted. If the address `isProven` already, only the cluster name is compared.
     ///
     /// - Throws: ``Unproven``, the `ClientError` of the login, or `EndpointError.cancelled`.
     func open(
@@ -80,7 +81,9 @@ struct BrokerProof {
     /// Opens a connection with this name, unless the broker announces the name of another cluster.
     private func logIn(at uri: AMQPURI, as name: String, on loop: (any EventLoop)?) async throws -> ClientConnection {
         do throws(ClientError) {
-            let greeting = ClientGreeting(connectionName: name) { [overview] in overview?.mayBeCluster($0) ?? true }
+            let greeting = ClientGreeting(connectionName: name) { [overview] clusterName in
+                overview?.mayBeCluster(clusterName) ?? true
+            }
             return try await ClientConnection.open(uri, on: loop, greeting: greeting)
         } catch .otherCluster(let cluster) {
             throw Unproven("AMQP at \(uri) is another broker, \(cluster)")
@@ -96,7 +99,7 @@ struct BrokerProof {
             let channel = try await connection.openChannel()
             try await channel.call(
                 QueueDeclare(queue: name, exclusive: true, arguments: ["x-queue-type": .string("classic")]))
-            let verdict = await search(for: Self.queuePatience) { () async throws(EndpointError) in
+            let verdict = await poll(for: Self.queuePatience) { () async throws(EndpointError) in
                 do throws(EndpointError) {
                     return try await endpoint.queue(vhost: vhost, name: name).name == name
                 } catch .notFound {
@@ -116,13 +119,15 @@ struct BrokerProof {
         if let user = try? await endpoint.capabilities().user, !user.has(.monitoring), user.name != uri.user {
             return .unknown("the management API lists only the connections of \(user.name)")
         }
-        return await search(for: Self.connectionPatience) { () async throws(EndpointError) in
+        return await poll(for: Self.connectionPatience) { () async throws(EndpointError) in
             try await endpoint.everyConnection(vhost: uri.virtualHost)
                 .contains { $0.clientProperties["connection_name"]?.stringValue == name }
         }
     }
 
-    private func search(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Verdict {
+    /// Calls `isListed` repeatedly. The verdict is `same` as soon as it returns true, `other` if it still returns false
+    /// after `patience`, and `unknown` after an error or cancellation.
+    private func poll(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Verdict {
         let deadline = ContinuousClock.now + patience
         while true {
             let isLastAttempt = ContinuousClock.now > deadline
@@ -145,10 +150,12 @@ extension Overview {
         func parts(_ name: String) -> (node: Substring, machine: Substring)? {
             name.firstIndex(of: "@").map { (name[..<$0], name[$0...].dropFirst().prefix { $0 != "." }) }
         }
+        // The names differ. That is possible within one cluster only if its name is the answering node's default one.
         guard let ownParts = node.flatMap(parts), parts(clusterName)?.node == ownParts.node,
             let announcedParts = parts(announcedName)
         else { return false }
-        // Only a user with the tag "monitoring" sees the listeners, and with them the other nodes.
+        // The announced name must then fit one of the other nodes. A user without the tag "monitoring" sees no
+        // listeners, and therefore no other nodes, so any name may be right.
         return listeners.isEmpty
             || listeners.contains { listener in
                 guard listener.node != node, let peerParts = listener.node.flatMap(parts) else { return false }

@@ -29,12 +29,14 @@ final class ExchangeTail: MessageSource {
         self.inbox = inbox
     }
 
+    /// Declares the temporary queue, consumes it into `inbox`, binds it as the plan says, and starts the periodic
+    /// checks.
     static func begin(
         _ order: TailOrder, _ plan: TailPlan, into inbox: Inbox, at endpoint: any Inspecting
     ) async throws -> ExchangeTail {
         let tail = ExchangeTail(order, inbox)
         try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
-        // Throws if a policy would make the queue reject publishes.
+        // Before binding, check that no policy makes the queue reject publishes.
         _ = try await tail.inspectQueue(at: endpoint)
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
         inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
@@ -68,7 +70,8 @@ final class ExchangeTail: MessageSource {
 
     var tail: TailStatus? { status.withLock { $0 } }
 
-    /// The prefetch count equals the rate per second, so acknowledging each message after a second enforces that rate.
+    /// Returns up to `count` messages, and acknowledges them a second later. The prefetch count equals the tail's rate
+    /// per second, so this delay enforces that rate.
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try inbox.dequeue(atMost: count, acknowledgeAfter: .seconds(1))
     }
@@ -78,7 +81,7 @@ final class ExchangeTail: MessageSource {
         await inbox.close()
     }
 
-    /// Changes the queue's bindings to those of a plan.
+    /// Adds and removes bindings of the temporary queue so that they match the plan.
     private func bind(_ plan: TailPlan) async throws(ClientError) {
         let currentBindings = status.withLock { $0.plan.bindings }
         let exchange = order.exchange.name
@@ -126,7 +129,8 @@ final class ExchangeTail: MessageSource {
         do {
             while true {
                 try await Task.sleep(for: Self.checkInterval)
-                // This uses the previous check's count, so that messages still in transit are not counted as dropped.
+                // Messages that left the queue but never arrived here were dropped. `departedCount` is from an earlier
+                // check, so that messages still in transit are not counted.
                 let droppedCount = departedCount - inbox.received
                 status.withLock { $0.skipped = max($0.skipped, droppedCount) }
                 checks += 1
@@ -135,7 +139,7 @@ final class ExchangeTail: MessageSource {
                     try await bind(try await TailPlan.read(order, at: endpoint))
                     publishedCount = try await inspectQueue(at: endpoint)
                 }
-                let readyCount = try await measureQueue()
+                let readyCount = try await updateQueueLength()
                 if let publishedCount { departedCount = max(0, publishedCount) - readyCount }
             }
         } catch EndpointError.notBegun(_, let reason) {
@@ -163,7 +167,8 @@ final class ExchangeTail: MessageSource {
         return queueInfo.messageStats?.publish?.value
     }
 
-    private func measureQueue() async throws(ClientError) -> Int {
+    /// Reads how many messages wait in the temporary queue, records that in the status, and returns it.
+    private func updateQueueLength() async throws(ClientError) -> Int {
         let waiting = try await inbox.channel.count(queue).ready
         status.withLock {
             $0.waiting = waiting

@@ -8,6 +8,7 @@ internal import WarrenMessagesModel
 final class FileSearch: MessageSource {
     private struct Contents {
         var pendingMatches: [ReadMessage] = []
+        /// The approximate memory that `pendingMatches` take, in bytes.
         var weight = 0
         var status = SearchStatus()
         var failure: String?
@@ -21,6 +22,8 @@ final class FileSearch: MessageSource {
 
     private let contents = Mutex(Contents())
 
+    /// Opens the file and starts searching it in the background. Lines that the file's `TakenFile` record marks as
+    /// restored are skipped.
     init(path: String, only selection: MessageSelection) throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         let restored = TakenFile(path: path)?.restored ?? []
@@ -32,6 +35,8 @@ final class FileSearch: MessageSource {
         }
     }
 
+    /// Reads the file to its end, or until the search is closed, and collects the matches. It blocks its thread while
+    /// the waiting matches exceed ``maxWeight``.
     private func search(_ reader: MessageFileReader, skipping restoredLines: IndexSet, _ selection: MessageSelection)
         throws(MessageFileError)
     {
@@ -54,6 +59,7 @@ final class FileSearch: MessageSource {
         contents.withLock { $0.status.isDone = true }
     }
 
+    /// The progress of the search. It counts as done only when the caller has also dequeued all matches.
     var search: SearchStatus? {
         contents.withLock { contents in
             var status = contents.status

@@ -30,9 +30,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private var linesConfirmedAhead: [Int] = []
     /// The last line that was supplied.
     private var lastLine: Int
+    /// The line number that the progress note holds.
     private var notedLine: Int
     private var isAtEnd = false
-    private var damage: String?
+    /// Why the file cannot be read any further; nil if there has been no error.
+    private var readProblem: String?
     /// Records which lines were restored, for a file that holds the only copy of its messages; nil for any other file.
     private var takenFile: TakenFile?
     /// The lines that earlier restores have published.
@@ -40,9 +42,12 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// The lines that this restore has published.
     private var restored = IndexSet()
     /// The value of `nextLine` when ``saveRestoredLines()`` last ran.
-    private var markedLine = 0
+    private var nextLineAtLastSave = 0
 
-    /// `target` is the address of the broker. After the initializer, the source may be used only on `loop`.
+    /// Opens the file at the line where the restore begins, and locks the progress note. That line is the one the user
+    /// chose, or else the one in the note, or else the first.
+    ///
+    /// `target` is the address of the broker. After the initialiser, the source may be used only on `loop`.
     /// - Throws: If the file cannot be read, the note cannot be written, or the same restore is already running.
     init(_ file: RestoreFile, _ order: MoveOrder, target: String, on loop: any EventLoop) throws(MessageFileError) {
         self.loop = loop
@@ -72,12 +77,13 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     var isExhausted: Bool {
         loop.preconditionInEventLoop()
-        return isAtEnd || damage != nil
+        return isAtEnd || readProblem != nil
     }
 
     /// The first line that is not settled.
     private var nextLine: Int { unsettledLines.first ?? lastLine + 1 }
 
+    /// Passes the next few messages to the run. If the run can take more, it asks again after the loop's other work.
     func supply(_ run: MoveRun) {
         loop.preconditionInEventLoop()
         // Note the progress before supplying more, so that killing the process duplicates at most `MoveOrder.window`
@@ -85,12 +91,17 @@ final class FileSource: MoveSource, @unchecked Sendable {
         if let problem = saveProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
             guard run.acceptsMoreMessages, !isExhausted else { return }
-            do throws(MessageFileError) { try next()?.withDelivery(run.receive) } catch { damage = error.description }
+            do throws(MessageFileError) {
+                try readDelivery()?.withDelivery(run.receive)
+            } catch {
+                readProblem = error.description
+            }
         }
         run.executeOnLoop(run.advance)
     }
 
-    /// Writes `nextLine` to the progress note. Returns an error text on failure, and nil on success.
+    /// Writes `nextLine` to the progress note. Each time it has advanced by `MoveOrder.window` lines, the set of
+    /// restored lines is saved too. Returns an error text on failure, and nil on success.
     private func saveProgress() -> String? {
         guard notedLine != nextLine else { return nil }
         // Write twelve digits with leading zeros, so that each number overwrites the previous one completely.
@@ -99,12 +110,12 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return MessageFileError(cannot: "write", notePath).description
         }
         notedLine = nextLine
-        return nextLine - markedLine >= MoveOrder.window ? saveRestoredLines() : nil
+        return nextLine - nextLineAtLastSave >= MoveOrder.window ? saveRestoredLines() : nil
     }
 
     /// Saves which lines were restored. Returns an error text on failure, and nil on success.
     private func saveRestoredLines() -> String? {
-        markedLine = nextLine
+        nextLineAtLastSave = nextLine
         takenFile?.restored.formUnion(restored)
         do throws(MessageFileError) {
             try takenFile?.save()
@@ -113,7 +124,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
         return nil
     }
 
-    private func next() throws(MessageFileError) -> KeptDelivery? {
+    /// Reads the next message and marks its line as unsettled. Returns nil at the end of the file, and for a line that
+    /// an earlier restore has published.
+    /// - Throws: If the line cannot be read, if it was saved from another queue than the restore expects, or if the
+    ///   start of the restore cannot be recorded.
+    private func readDelivery() throws(MessageFileError) -> KeptDelivery? {
         guard let message = try reader.next() else {
             isAtEnd = true
             return nil
@@ -136,6 +151,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
             header: message.contentHeader, body: message.body)
     }
 
+    /// Records that the target has confirmed the line `tag`; with `multiple`, also all earlier unsettled lines.
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         loop.preconditionInEventLoop()
         if multiple {
@@ -147,9 +163,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
         }
         restored.insert(Int(tag))
         skip(tag)
+        // Remember this line in case it lies beyond `nextLine`, and forget earlier entries that `nextLine` has passed.
         linesConfirmedAhead = unsettledLines.isEmpty ? [] : linesConfirmedAhead.drop { $0 < nextLine } + [Int(tag)]
     }
 
+    /// Removes a line from the unsettled ones without marking it as restored.
     func skip(_ tag: UInt64) {
         loop.preconditionInEventLoop()
         if unsettledLines.last == Int(tag) {
@@ -159,11 +177,13 @@ final class FileSource: MoveSource, @unchecked Sendable {
         }
     }
 
+    /// Saves the progress, tells the tally where the restore began and where it must resume, and unlocks the note. The
+    /// note is deleted if the whole file is done.
     func finish(_ tally: inout MoveTally) {
         loop.preconditionInEventLoop()
         let noteProblem = saveProgress() ?? saveRestoredLines()
         tally.firstLine = firstLine
-        tally.problem = tally.problem ?? damage ?? noteProblem
+        tally.problem = tally.problem ?? readProblem ?? noteProblem
         if isAtEnd, unsettledLines.isEmpty { unlink(notePath) }
         if !isExhausted || !unsettledLines.isEmpty { tally.nextLine = nextLine }
         // Lines that were confirmed beyond `nextLine` count as possible duplicates (`unsure`), because the next restore

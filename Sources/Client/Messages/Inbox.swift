@@ -11,8 +11,10 @@ final class Inbox: Sendable {
 
     private struct Contents {
         var waiting: [(tag: UInt64, message: ReadMessage)] = []
+        /// The approximate memory that the `waiting` messages take, in bytes.
         var weight = 0
         var received = 0
+        /// The highest delivery tag whose acknowledgement has come due.
         var acknowledged: UInt64 = 0
         /// When the last acknowledgement is due.
         var dueAt = ContinuousClock.now
@@ -46,12 +48,14 @@ final class Inbox: Sendable {
     /// Registers a clean-up that runs on a new channel before the connection closes, however the reading ends.
     func beforeClosing(_ cleanUp: @escaping CleanUp) { contents.withLock { $0.cleanUp = cleanUp } }
 
+    /// Starts consuming a queue into this inbox. If the broker cancels the consumer or the channel ends, the reading
+    /// fails. With `isStream`, every message must have a stream offset.
     func consume(
         _ queue: String, prefetch: UInt16, isStream: Bool, _ arguments: FieldTable = [:]
     ) async throws(ClientError) {
         channel.onLoop { [weak self] channel in
             channel.keptBodyBytes = ReadMessage.keptBytes
-            channel.onDelivery = { [weak self] in self?.keep($0, isStream: isStream) }
+            channel.onDelivery = { [weak self] in self?.buffer($0, isStream: isStream) }
             channel.onCancel = { [weak self] _ in self?.fail("the queue \(queue) was deleted, or its node is down") }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
         }
@@ -59,7 +63,9 @@ final class Inbox: Sendable {
         try await channel.call(BasicConsume(queue: queue, arguments: arguments))
     }
 
-    private func keep(_ delivery: ClientChannel.Delivery, isStream: Bool) {
+    /// Adds a delivery to the waiting messages, unless the reading has ended. The reading fails if the buffer grows
+    /// beyond ``maxWeight``, or if a message from a stream has no offset.
+    private func buffer(_ delivery: ClientChannel.Delivery, isStream: Bool) {
         var message = ReadMessage(delivery.message, keptBytes: ReadMessage.keptBytes)
         if isStream { message.offset = message.properties.headers?["x-stream-offset"]?.integer.map(Int.init) }
         if isStream, message.offset == nil { return fail("a message has no offset, so the queue is not a stream") }
@@ -105,17 +111,19 @@ final class Inbox: Sendable {
         }
     }
 
+    /// Acknowledges all deliveries up to `tag`, unless the reading has ended or they are already acknowledged.
     private func acknowledge(upTo tag: UInt64) {
-        let isDue = contents.withLock { contents in
+        let needsAcknowledgement = contents.withLock { contents in
             defer { contents.acknowledged = max(contents.acknowledged, tag) }
             return contents.failure == nil && tag > contents.acknowledged
         }
-        if isDue { channel.acknowledge(tag, multiple: true) }
+        if needsAcknowledgement { channel.acknowledge(tag, multiple: true) }
     }
 
     func close() async { await end(with: .cancelled)?.value }
 
-    /// Records why the reading has ended, unless it had ended before. Returns the task that closes the connection.
+    /// Ends the reading for this reason, unless it has ended before. Returns the task that runs the clean-up, for at
+    /// most ``cleanUpTime``, and then closes the connection.
     private func end(with failure: EndpointError) -> Task<Void, Never>? {
         contents.withLock { contents in
             guard contents.failure == nil else { return contents.closing }

@@ -22,10 +22,13 @@ extension MessageMover: QueueLocking {
                 connection: end.connection, channel: try await Self.declareExclusive(id.name, on: end.connection))
         } catch {
             await connection?.close()
-            throw ConnectionLock.failure(error)
+            throw ConnectionLock.endpointError(for: error)
         }
     }
 
+    /// Declares an exclusive queue and returns its channel. While another connection owns the queue, this retries on a
+    /// new channel, because each refusal closes the channel.
+    /// - Throws: `notBegun` if the queue is still locked after ``lockPatience``.
     private static func declareExclusive(_ name: String, on connection: ClientConnection) async throws -> ClientChannel
     {
         let deadline = ContinuousClock.now + lockPatience
@@ -43,21 +46,22 @@ extension MessageMover: QueueLocking {
     }
 }
 
+/// A lock that is held for as long as the connection that owns its exclusive queue stays open.
 private struct ConnectionLock: QueueLock {
     let connection: ClientConnection
     let channel: ClientChannel
 
-    static func failure(_ error: any Error) -> EndpointError {
-        error is CancellationError
-            ? .cancelled
-            : EndpointError(ending: "the conversion", error) ?? .unreachable("AMQP", reason: .init(amqp: error))
+    /// Converts an error of the lock's connection to the error that the conversion reports.
+    static func endpointError(for error: any Error) -> EndpointError {
+        if error is CancellationError { return .cancelled }
+        return EndpointError(ending: "the conversion", error) ?? .unreachable("AMQP", reason: .init(amqp: error))
     }
 
     func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int) {
         do {
             return try await channel.count(queue)
         } catch {
-            throw Self.failure(error)
+            throw Self.endpointError(for: error)
         }
     }
 

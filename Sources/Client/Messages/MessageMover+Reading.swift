@@ -6,7 +6,8 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 
 extension MessageMover: MessageReading {
-    /// Begins to read at the first address that answers; see ``MessageReading``.
+    /// Opens the source that the order names: a tail of an exchange, the first messages of a queue, a file or a stream.
+    /// Except for a file, it connects to the first AMQP address that answers.
     package func begin(
         _ order: ReadOrder, at endpoint: any Inspecting
     ) async throws(EndpointError) -> any MessageSource {
@@ -36,34 +37,39 @@ extension MessageMover: MessageReading {
         }
     }
 
-    /// Opens a connection for a source, and closes it again if the source does not begin.
+    /// Tries each AMQP address in turn, and returns the source that `begin` starts on the first working connection. A
+    /// connection on which `begin` fails is closed again.
+    /// - Parameters:
+    ///   - operation: The name of the operation in error messages, such as "the tail".
+    ///   - object: The queue or exchange to read. The connection is opened in its vhost.
     private func connect(
-        _ what: String, to object: ObjectID, at endpoint: any Inspecting, isStream: Bool,
+        _ operation: String, to object: ObjectID, at endpoint: any Inspecting, isStream: Bool,
         _ begin: (ClientConnection) async throws -> any MessageSource
     ) async throws(EndpointError) -> any MessageSource {
-        if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
+        if let problem = object.name.amqpProblem { throw .notBegun(operation, reason: problem) }
         let candidates: [AMQPURI]
         do { candidates = try await addresses() } catch {
-            throw error.isAMQPUnavailable ? .notBegun(what, reason: error.message) : error
+            throw error.isAMQPUnavailable ? .notBegun(operation, reason: error.message) : error
         }
         // A read-only console may read streams, so the proof for a stream must not declare a queue.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
-        var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
+        var failure = EndpointError.notBegun(operation, reason: "no AMQP address is known")
         for var uri in candidates {
             uri.virtualHost = object.vhost
-            let route = [endpoint.address, "\(uri)", object.vhost]
+            let proofKey = [endpoint.address, "\(uri)", object.vhost]
             var connection: ClientConnection?
             do {
-                let isProven = isStream && provenForStreams.withLock { $0.contains(route) }
+                let isProven = isStream && provenForStreams.withLock { $0.contains(proofKey) }
                 let newConnection = try await proof.open(uri, isProven: isProven)
                 connection = newConnection
-                provenForStreams.withLock { _ = $0.insert(route) }
+                provenForStreams.withLock { _ = $0.insert(proofKey) }
                 return try await begin(newConnection)
             } catch {
                 await connection?.close()
                 if Task.isCancelled { throw .cancelled }
-                if let refusal = EndpointError(ending: what, error) { throw refusal }
-                failure = .notBegun(what, reason: "\(error); specify another address with --amqp")
+                // A refusal by the broker ends the search. After any other error, the next address is tried.
+                if let refusal = EndpointError(ending: operation, error) { throw refusal }
+                failure = .notBegun(operation, reason: "\(error); specify another address with --amqp")
             }
         }
         throw failure
@@ -77,11 +83,13 @@ private struct StreamSource: MessageSource {
     let inbox: Inbox
 
     static func begin(_ name: String, from start: StreamStart, into inbox: Inbox) async throws(ClientError) -> Self {
-        try await inbox.consume(name, prefetch: prefetch, isStream: true, ["x-stream-offset": argument(start)])
+        let offset = offsetArgument(start)
+        try await inbox.consume(name, prefetch: prefetch, isStream: true, ["x-stream-offset": offset])
         return StreamSource(inbox: inbox)
     }
 
-    private static func argument(_ start: StreamStart) -> FieldValue {
+    /// The value of the consumer argument `x-stream-offset` that starts reading at `start`.
+    private static func offsetArgument(_ start: StreamStart) -> FieldValue {
         switch start {
         case .first: .string("first")
         case .last: .string("last")

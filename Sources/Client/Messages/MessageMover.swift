@@ -62,6 +62,7 @@ package final class MessageMover: MessageMoving {
             } catch let error as EndpointError {
                 throw error
             } catch {
+                // The address is down. That is an error only if it came from the broker's list of listeners.
                 if origin == .listeners { throw .notBegun("the login", reason: "\(error)") }
             }
         }
@@ -94,9 +95,9 @@ package final class MessageMover: MessageMoving {
         do throws(EndpointError) {
             return try await run(.read(order, at: endpoint), at: endpoint, hold: nil, to: nil, report: report)
         } catch let failure {
-            guard let fallback, order.source == .queue, order.publishes, failure.isAMQPUnavailable else {
-                throw failure
-            }
+            // The fallback stands in only if AMQP is unavailable, and only to move from a queue to a broker.
+            let isFromQueueToBroker = order.source == .queue && order.publishes
+            guard let fallback, isFromQueueToBroker, failure.isAMQPUnavailable else { throw failure }
             do throws(EndpointError) {
                 return try await fallback.move(order, at: endpoint, report: report)
             } catch .notBegun(let what, let reason) {
@@ -122,14 +123,18 @@ package final class MessageMover: MessageMoving {
         try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
     }
 
+    /// Opens the connections that a plan needs, carries out the move, and closes the connections again.
+    ///
+    /// - Parameters:
+    ///   - hold: The hold through which listed messages are acknowledged; nil if they are not held.
+    ///   - otherBroker: The target's broker and vhost; nil if they are the source's.
     func run(
         _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to otherBroker: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let order = plan.order
-        if order.listed.contains(where: { $0.isCut || $0.header.isEmpty }) {
-            throw .notBegun("the move", reason: "only a part of a message was read")
-        }
+        let hasIncompleteMessage = order.listed.contains { $0.isCut || $0.header.isEmpty }
+        if hasIncompleteMessage { throw .notBegun("the move", reason: "only a part of a message was read") }
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let ownBroker = Destination(self, at: endpoint, vhost: order.from.vhost)
         var consuming: MoveRun.End?
@@ -149,7 +154,8 @@ package final class MessageMover: MessageMoving {
         return try result.get()
     }
 
-    /// Connects to the first address of a broker that answers.
+    /// Connects to the first address of a broker that answers. A refusal or a failed ``BrokerProof`` is thrown at once,
+    /// without trying the remaining addresses.
     static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
         let candidates = try await broker.mover.addresses()
         let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)

@@ -16,7 +16,7 @@ struct MoveLedger {
 
     private enum State: Hashable {
         /// It was published, and is either confirmed or still waiting for its confirm.
-        case taken
+        case onItsWay
         /// It was unroutable.
         case returned
         /// The target refused it.
@@ -30,10 +30,12 @@ struct MoveLedger {
     private struct Published {
         let tag: UInt64
         let fingerprint: Int
-        var state = State.taken
+        var state = State.onItsWay
+        /// Whether the target has confirmed or refused the message.
         var isAnswered = false
 
-        var isWaiting: Bool { state == .taken && !isAnswered }
+        /// Whether the message still awaits its confirm, and nothing has gone wrong with it so far.
+        var isWaiting: Bool { state == .onItsWay && !isAnswered }
     }
 
     /// Published messages that are not settled in their queue, in order.
@@ -41,13 +43,13 @@ struct MoveLedger {
     /// The publisher confirm sequence number of the first message in `published`.
     private var firstSequence: UInt64 = 1
     /// The lowest tag of the deliveries that are held until the end.
-    private var firstHeld: UInt64?
+    private var lowestHeldTag: UInt64?
     /// Whether messages are copied instead of moved.
-    private let keeps: Bool
+    private let isCopying: Bool
     /// How many more messages may be acknowledged while the queue still delivers; nil for no limit. Each
     /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user
     /// asked to move.
-    private var allowance: Int?
+    private var remainingAcks: Int?
 
     /// The progress so far.
     private(set) var tally = MoveTally()
@@ -60,21 +62,23 @@ struct MoveLedger {
     /// Whether the target refused a message.
     private(set) var isRefused = false
 
+    /// Creates a ledger for a copy if `keeps` is true, and otherwise for a move. `allowance` is the source's
+    /// ``MoveSource/allowance``.
     init(keeps: Bool, allowance: Int?) {
-        self.keeps = keeps
-        self.allowance = allowance
+        self.isCopying = keeps
+        self.remainingAcks = allowance
     }
 
     /// The number of messages that are being moved or have been moved.
     private(set) var taken = 0
 
     /// Whether deliveries are held that must be requeued.
-    var holdsAny: Bool { firstHeld != nil }
+    var holdsAny: Bool { lowestHeldTag != nil }
 
     /// Records that a delivery stays in its queue, and is held until the end of the move. `reason` is nil if it arrived
     /// after the move had taken enough messages.
     mutating func hold(_ tag: UInt64, _ reason: StayReason?) {
-        firstHeld = min(firstHeld ?? tag, tag)
+        lowestHeldTag = min(lowestHeldTag ?? tag, tag)
         guard let reason else { return }
         tally.seen += 1
         tally.staying[reason, default: 0] += 1
@@ -88,8 +92,8 @@ struct MoveLedger {
         published.append(Published(tag: tag, fingerprint: fingerprint))
     }
 
-    /// Records that the broker returned a message because it is unroutable. Its confirm follows. Returns false if no
-    /// published message has this fingerprint.
+    /// Records that the broker returned a message because it is unroutable. The broker still confirms such a message
+    /// afterwards. Returns false if no unconfirmed message has this fingerprint.
     mutating func recordReturn(fingerprint: Int) -> Bool {
         guard let position = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
             return false
@@ -107,7 +111,8 @@ struct MoveLedger {
     /// Records that the target confirmed or refused the message with this number, or with `multiple` all up to it.
     /// Returns the acknowledgements to send.
     mutating func recordConfirm(_ sequence: UInt64, multiple: Bool, isAck: Bool) -> [Acknowledgement] {
-        guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
+        let isTracked = sequence >= firstSequence && sequence - firstSequence < UInt64(published.count)
+        guard isTracked else { return [] }
         let lastOffset = Int(sequence - firstSequence)
         let firstOffset = multiple ? 0 : lastOffset
         for offset in firstOffset...lastOffset {
@@ -115,7 +120,7 @@ struct MoveLedger {
             guard !published[position].isAnswered else { continue }
             published[position].isAnswered = true
             unanswered -= 1
-            if !isAck, published[position].state == .taken {
+            if !isAck, published[position].state == .onItsWay {
                 markAsStaying(position, .refused)
                 isRefused = true
             }
@@ -131,17 +136,20 @@ struct MoveLedger {
 
     /// Holds back acknowledgements until the queue has stopped delivering, so that most of them can be combined into
     /// one.
-    mutating func holdAcknowledgements() { allowance = 0 }
+    mutating func holdAcknowledgements() { remainingAcks = 0 }
 
     /// Call this once the queue has stopped delivering. Returns the acknowledgements that were held back, including
     /// those of confirmed messages that come after unconfirmed ones.
     mutating func deliveriesEnded() -> [Acknowledgement] {
-        allowance = nil
+        remainingAcks = nil
         var acknowledgements = settleAnsweredMessages()
-        for position in published.indices where published[position].isAnswered && published[position].state == .taken {
+        // Confirmed messages that are still in the list are stuck behind an unanswered one. Settle them one by one.
+        for position in published.indices {
+            let isConfirmed = published[position].isAnswered && published[position].state == .onItsWay
+            guard isConfirmed else { continue }
             published[position].state = .settled
             tally.moved += 1
-            if keeps {
+            if isCopying {
                 copied.append(published[position].tag)
             } else {
                 acknowledgements.append(Acknowledgement(tag: published[position].tag, multiple: false))
@@ -153,33 +161,35 @@ struct MoveLedger {
     /// Gives up on the published messages that are not acknowledged yet, because the move is over. Those that the
     /// target may have are counted as possible duplicates.
     mutating func abandon() {
-        tally.unsure += published.count { $0.state == .taken || $0.state == .unsure }
+        tally.unsure += published.count { $0.state == .onItsWay || $0.state == .unsure }
         published.removeAll()
     }
 
-    /// Removes answered messages from the front, in order, and returns their acknowledgements.
+    /// Removes the answered messages from the front of `published`, as far as ``remainingAcks`` allows, and counts them
+    /// in the tally. Returns the acknowledgements for those that were moved, combined into one where possible.
     private mutating func settleAnsweredMessages() -> [Acknowledgement] {
         var acknowledgements: [Acknowledgement] = []
         var multipleAckTag: UInt64?
-        while let message = published.first, message.isAnswered, allowance != 0 {
+        while let message = published.first, message.isAnswered, remainingAcks != 0 {
             published.removeFirst()
             firstSequence += 1
             if message.state == .settled { continue }
-            guard message.state == .taken else {
+            guard message.state == .onItsWay else {
                 recordStaying(message)
                 continue
             }
             tally.moved += 1
-            if keeps {
+            if isCopying {
+                // The original of a copy is not acknowledged. It is held, and requeued at the end.
                 copied.append(message.tag)
-                firstHeld = min(firstHeld ?? message.tag, message.tag)
-            } else if let firstHeld, firstHeld < message.tag {
+                lowestHeldTag = min(lowestHeldTag ?? message.tag, message.tag)
+            } else if let lowestHeldTag, lowestHeldTag < message.tag {
                 // A `multiple` acknowledgement would also remove the earlier message that must stay.
                 acknowledgements.append(Acknowledgement(tag: message.tag, multiple: false))
-                allowance? -= 1
+                remainingAcks? -= 1
             } else {
                 multipleAckTag = message.tag
-                allowance? -= 1
+                remainingAcks? -= 1
             }
         }
         if let multipleAckTag { acknowledgements.insert(Acknowledgement(tag: multipleAckTag, multiple: true), at: 0) }
@@ -188,7 +198,7 @@ struct MoveLedger {
 
     /// Records that a published message was not accepted by the target, and is held until the end of the move.
     private mutating func recordStaying(_ message: Published) {
-        firstHeld = min(firstHeld ?? message.tag, message.tag)
+        lowestHeldTag = min(lowestHeldTag ?? message.tag, message.tag)
         if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
         if message.state == .unsure { tally.unsure += 1 }
     }

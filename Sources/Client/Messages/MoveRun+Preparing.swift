@@ -26,8 +26,8 @@ extension MoveRun {
     ) async throws -> MoveRun {
         var order = plan.order
         var target: any MoveTarget = NoTarget(on: loop)
-        var broker: Publishing?
-        if let publishing { (target, broker) = try await prepareTarget(of: plan, at: publishing) }
+        var publishingState: Publishing?
+        if let publishing { (target, publishingState) = try await prepareTarget(of: plan, at: publishing) }
         let channel = try await consuming?.connection.openChannel()
         let countsAtStart = try await channel?.count(order.from.name)
         if let readyCount = countsAtStart?.ready {
@@ -36,8 +36,8 @@ extension MoveRun {
             order.count = min(order.count, readyCount)
             // Do not consume more messages than the target has room for. The surplus would be requeued, which may
             // change its order and count towards a delivery limit.
-            if let limit = roomLimit(for: order, of: plan, in: broker?.room) {
-                broker?.reasonForReducedCount = limit.reason
+            if let limit = roomLimit(for: order, of: plan, in: publishingState?.room) {
+                publishingState?.reasonForReducedCount = limit.reason
                 order.count = limit.count
             }
         }
@@ -57,7 +57,8 @@ extension MoveRun {
             source = ListedSource(order.listed, heldBy: hold, on: loop)
         }
         return MoveRun(
-            order, plan, from: source, to: target, publishing: broker, safety: safety, on: loop, report: report)
+            order, plan, from: source, to: target, publishing: publishingState, safety: safety, on: loop, report: report
+        )
     }
 
     /// How many messages the target queue has room for, and why; nil if that does not reduce the order's count.
@@ -65,18 +66,21 @@ extension MoveRun {
         count: Int, reason: String
     )? {
         guard let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room,
-            let freeSlots = room.spareLength(of: queue.queue, capacity), freeSlots < order.count,
-            order.selection.isEmpty || freeSlots == 0
+            let freeSlots = room.spareLength(of: queue.queue, capacity), freeSlots < order.count
         else { return nil }
+        // With a selection, it is not known in advance how many messages match, so only a full queue reduces the count.
+        guard order.selection.isEmpty || freeSlots == 0 else { return nil }
         return (freeSlots, room.reasonToStop(at: queue.queue, capacity))
     }
 
+    /// Opens the channels to the target broker, checks that the target queue exists, and measures that queue if it has
+    /// a limit. Returns the target, and what the run must know to publish to it.
     private static func prepareTarget(of plan: MovePlan, at end: End) async throws -> (BrokerTarget, Publishing) {
         let channel = try await end.connection.openChannel()
         let meter = QueueMeter(channel: try await end.connection.openChannel(), endpoint: end.endpoint)
+        let isSourceInTargetVhost = !plan.hasTargetElsewhere && !plan.order.isRestore
         var room = TargetRoom(
-            source: plan.hasTargetElsewhere || plan.order.isRestore ? nil : plan.order.from.name,
-            fillsIdleQueues: plan.refillsQueue)
+            source: isSourceInTargetVhost ? plan.order.from.name : nil, fillsIdleQueues: plan.refillsQueue)
         if let queue = plan.targetQueue {
             try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))
             if let capacity = plan.capacity(of: queue), !capacity.dropsAtOnce {

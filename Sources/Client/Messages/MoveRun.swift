@@ -13,7 +13,7 @@ internal import WarrenTopology
 /// runs on the loop.
 final class MoveRun: @unchecked Sendable {
     /// How long to wait for the target's next confirm, unless the broker has blocked the connection.
-    private static let patience: TimeAmount = .seconds(30)
+    private static let confirmPatience: TimeAmount = .seconds(30)
     /// How long a stopped move waits for confirms.
     private static let stopPatience: TimeAmount = .seconds(5)
     /// How long to wait for the consumers of a full target queue to make room.
@@ -23,6 +23,7 @@ final class MoveRun: @unchecked Sendable {
     /// While a permission check is running, up to this many bytes of messages are read ahead, so that the next check
     /// can cover many routing keys at once.
     private static let maxReadAheadBytes = 4 << 20
+    /// The cache of checked permissions is emptied when it grows beyond this size.
     private static let maxCheckedPermissions = 100_000
 
     /// What a move must take into account on the broker that it publishes to.
@@ -45,7 +46,7 @@ final class MoveRun: @unchecked Sendable {
         /// Messages that the target has neither confirmed nor refused yet.
         let unanswered: Int
         /// When a message last arrived, or was confirmed or refused.
-        let heardAt: NIODeadline
+        let lastActivityAt: NIODeadline
     }
 
     /// The plan's order, with the count that the source and the target allow.
@@ -64,7 +65,7 @@ final class MoveRun: @unchecked Sendable {
 
     private var ledger: MoveLedger
     /// When a message last arrived, or was confirmed or refused.
-    private var heardAt = NIODeadline.now()
+    private var lastActivityAt = NIODeadline.now()
     /// Why the first postponed delivery does not fit into the target; nil if no delivery is waiting for room.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
@@ -77,12 +78,16 @@ final class MoveRun: @unchecked Sendable {
     private var caveats = MoveCaveats()
     /// The original exchanges through which messages were published again, because these exchanges routed only to the
     /// target queues. They are checked for new bindings after the move.
-    private var keptExchanges: Set<ExactName> = []
+    private var reusedExchanges: Set<ExactName> = []
     private var hasBegun = false
+    /// Whether messages are still being taken from the source. Once this is false, new deliveries are only held.
     private var isTaking = true
+    /// Whether the task of the move was cancelled.
     private var isStopped = false
     private var isFinished = false
+    /// The error that ended one of the move's connections or channels.
     private var failure: ClientError?
+    /// Why the move ended early, if ``end(because:)`` ended it.
     private var problem: String?
     /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
     /// being checked.
@@ -93,6 +98,7 @@ final class MoveRun: @unchecked Sendable {
     private var destinations: [ExactName: Int] = [:]
     private var reported: MoveTally?
     private var waiter: (isOver: @Sendable () -> Bool, continuation: CheckedContinuation<Void, Never>)?
+    /// A reused buffer for the encoded properties of the message that is being published.
     private var properties = WireWriter()
 
     init(
@@ -126,6 +132,7 @@ final class MoveRun: @unchecked Sendable {
 
     /// Moves the messages, closes the target, and returns the tally with its warnings.
     private func move() async -> MoveTally {
+        // The first tick starts the periodic checks and progress reports.
         await onLoop { [self] in tick() }
         do throws(ClientError) {
             try await takeMessages()
@@ -135,8 +142,9 @@ final class MoveRun: @unchecked Sendable {
         }
         var (tally, meter) = await onLoop { [self] in (finishAndTally(), publishing?.meter) }
         await target.finish()
+        // Warn of queues that were bound during the move, because they may have received copies of the messages.
         if let meter, tally.moved > 0 {
-            let (plan, exchanges) = await onLoop { [self] in (router.plan, keptExchanges) }
+            let (plan, exchanges) = await onLoop { [self] in (router.plan, reusedExchanges) }
             // Use a new task, so that this check also runs after the move was cancelled.
             tally.caveats.lateSubscribers = await Task {
                 try? await plan.lateSubscribers(of: exchanges, at: meter.endpoint)
@@ -154,7 +162,7 @@ final class MoveRun: @unchecked Sendable {
             hasBegun = true
             advance()
         }
-        await wait { [self] in hasEnough }
+        await wait { [self] in hasTakenEnough }
     }
 
     /// Stops the source, acknowledges the messages that the target confirms, and requeues the others.
@@ -164,9 +172,10 @@ final class MoveRun: @unchecked Sendable {
         // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
         // process ends are at both places.
         await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
-        await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
+        await wait { [self] in ledger.unanswered == 0 || shouldGiveUpOnConfirms }
         let heldCount: Int = await onLoop { [self] in
             acknowledge(ledger.deliveriesEnded())
+            // While a confirm is missing, nothing is requeued here. Closing the connection requeues what is left.
             guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
             return order.keeps ? received : received - ledger.tally.moved
         }
@@ -185,7 +194,8 @@ final class MoveRun: @unchecked Sendable {
         return await onLoop { [self] in !hasEnded }
     }
 
-    /// Asks the broker about one permission, and about those that the postponed deliveries need.
+    /// Asks the broker in the background about one permission, and about the unchecked permissions that the postponed
+    /// deliveries need. No delivery is passed on until the answer has arrived.
     private func checkPermissions(startingWith firstPermission: WritePermission) {
         guard let probe = publishing?.probe else { return }
         if checkedPermissions.count > Self.maxCheckedPermissions { checkedPermissions.removeAll() }
@@ -200,18 +210,20 @@ final class MoveRun: @unchecked Sendable {
         Task { [self, permissions] in
             do throws(ClientError) {
                 let missing = try await probe.missing(among: permissions)
-                executeOnLoop { [self] in record(missing, among: permissions) }
+                executeOnLoop { [self] in finishPermissionCheck(missing: missing, among: permissions) }
             } catch {
                 executeOnLoop { [self] in fail(error) }
             }
         }
     }
 
-    private func record(_ missing: Set<WritePermission>, among wanted: Set<WritePermission>) {
+    /// Records which of the `wanted` permissions are missing, and continues the move. The move ends if it cannot work
+    /// without one of them.
+    private func finishPermissionCheck(missing: Set<WritePermission>, among wanted: Set<WritePermission>) {
         checkedPermissions.formUnion(wanted)
         router.avoid(missing)
         isCheckingPermissions = false
-        heardAt = .now()
+        lastActivityAt = .now()
         if let required = router.plan.requiredPermission, missing.contains(required) { end(because: required.refusal) }
         advance()
     }
@@ -231,23 +243,26 @@ final class MoveRun: @unchecked Sendable {
         return hasBegun && wantsMore && !isWindowFull && shouldKeepReading && target.isWritable
     }
 
-    /// A snapshot of the run's progress, by which a source decides whether to ask for more messages.
+    /// A snapshot of the run's progress, from which a source decides whether to ask for more messages.
     var progress: Progress {
         loop.preconditionInEventLoop()
-        return Progress(tally: ledger.tally, taken: ledger.taken, unanswered: ledger.unanswered, heardAt: heardAt)
+        return Progress(
+            tally: ledger.tally, taken: ledger.taken, unanswered: ledger.unanswered, lastActivityAt: lastActivityAt)
     }
 
+    /// Called by the source for each message. Passes the message on or holds it, or postpones it if it must wait.
     func receive(_ delivery: ClientChannel.Delivery) {
         loop.preconditionInEventLoop()
         received += 1
         readAheadBytes += delivery.body.count
         let message = read(delivery.message)
+        // Any delivery from a queue may end up being requeued, so save a copy if requeueing could lose it.
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
         }
         let isBackedUp = isWindowFull || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
-        let isHandled = !mustWait && handle(delivery, message)
+        let isHandled = !mustWait && passOnOrHold(delivery, message)
         if !isHandled { postponed.append((KeptDelivery(delivery), message)) }
         pauseOrResumeSource()
     }
@@ -269,9 +284,11 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
+    /// Records a confirm or a refusal in the ledger, and acknowledges at the source what the ledger then allows. A
+    /// refusal ends the move.
     private func applyAnswer(_ number: UInt64, multiple: Bool, isAck: Bool) {
         guard !isFinished else { return }
-        heardAt = .now()
+        lastActivityAt = .now()
         acknowledge(ledger.recordConfirm(number, multiple: multiple, isAck: isAck))
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
     }
@@ -296,21 +313,25 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Handles the postponed deliveries that no longer have to wait, and asks the source for more.
+    /// Makes whatever progress is possible after an event. It handles the postponed deliveries that no longer have to
+    /// wait, asks the source for more, writes new safety copies, and wakes the task in ``wait(until:)`` if its
+    /// condition is met.
     @Sendable func advance() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
         while !isWindowFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
-            next.withDelivery { if handle($0, message) { postponed.removeFirst() } }
+            next.withDelivery { if passOnOrHold($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
         safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(because: failure.description) } }
         // A queue that was just found full is measured again at the next tick.
-        if shortage?.reason == nil { measureTarget() }
+        let isTargetKnownFull = shortage?.reason != nil
+        if !isTargetKnownFull { measureTarget() }
         pauseOrResumeSource()
         resumeWaiterIfDone()
     }
 
+    /// Ends the move early. Only the first reason is kept and reported.
     func end(because reason: String) {
         loop.preconditionInEventLoop()
         problem = problem ?? reason
@@ -342,10 +363,11 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the limit for unsettled messages is reached. The limit bounds the duplicates if the process is killed.
     private var isWindowFull: Bool { ledger.unsettled >= MoveOrder.window }
 
-    /// Decodes as much of a message as the plan needs.
+    /// Decodes as much of a message as the plan needs. If nothing in the properties matters to the plan, only the
+    /// exchange and the routing key are read. The body is kept only if a selection has to examine it.
     private func read(_ message: ClientMessage) -> ReadMessage {
         if let notableTexts, let scan = try? ContentHeaderScan(payload: message.header), scan.expiration == nil,
-            !scan.hasAddresses, !notableTexts.contains(where: message.header.has)
+            !scan.hasAddresses, !notableTexts.contains(where: message.header.containsBytes)
         {
             return ReadMessage(addressOf: message)
         }
@@ -361,8 +383,9 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Passes a delivery on, or holds it. Returns false if it must wait for a permission, or for room at the target.
-    private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
+    /// Passes a delivery on, or holds it. Returns false if it must be postponed, because it waits for a permission or
+    /// the target has no room.
+    private func passOnOrHold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
             let isSurplus = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
             if isSurplus {
@@ -375,30 +398,39 @@ final class MoveRun: @unchecked Sendable {
             hold(delivery, message, .unroutable)
             end(because: "a message has properties that cannot be read")
         }
+        // If the message has to wait, `passOn` has set `isCheckingPermissions` or `shortage`.
         if isTaking, isCheckingPermissions { return false }
-        guard isTaking, let shortage else {
-            heardAt = .now()
-            return true
-        }
+        if isTaking, let shortage { return retryOrPostpone(delivery, message, shortage: shortage) }
+        lastActivityAt = .now()
+        return true
+    }
+
+    /// Handles a delivery that does not fit into the target, and ends the move if waiting for room is hopeless. Returns
+    /// true if a retry has dealt with the delivery, and false if it must be postponed.
+    private func retryOrPostpone(
+        _ delivery: ClientChannel.Delivery, _ message: ReadMessage, shortage: TargetRoom.Shortage
+    ) -> Bool {
         guard let reason = reasonToStopWaiting(for: shortage) else { return false }
         // If the message cannot safely stay, retry with the room that was left free for other publishers.
         if mustReachTarget(message), publishing?.room.leavesHeadroom == true {
             publishing?.room.leavesHeadroom = false
             self.shortage = nil
-            return handle(delivery, message)
+            return passOnOrHold(delivery, message)
         }
         end(because: reason)
         return false
     }
 
-    /// Why the target is full, if no consumer can make room or the consumers have taken too long; otherwise nil.
+    /// The reason to stop waiting for room: the target is full, and it has no consumers or they have taken too long.
+    /// Nil while it is worth waiting.
     private func reasonToStopWaiting(for shortage: TargetRoom.Shortage) -> String? {
         guard let reason = shortage.reason else { return nil }
-        let isHopeless = !shortage.hasConsumers || NIODeadline.now() - heardAt > Self.roomPatience
+        let isHopeless = !shortage.hasConsumers || NIODeadline.now() - lastActivityAt > Self.roomPatience
         return isHopeless ? reason : nil
     }
 
-    /// Whether a message cannot safely stay in its source queue.
+    /// Whether a message cannot safely stay in its source, because that is the temporary queue of a conversion or
+    /// because requeueing could lose the message.
     private func mustReachTarget(_ message: ReadMessage) -> Bool {
         order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
     }
@@ -455,6 +487,7 @@ final class MoveRun: @unchecked Sendable {
         guard let publishing, !publishing.isImpersonator,
             let claimedUser = try ContentHeaderScan(payload: header).userID
         else { return false }
+        // After a login by certificate the user's name is unknown, so no `user-id` is known to be accepted.
         guard let user = publishing.user else { return true }
         return !claimedUser.elementsEqual(user.utf8)
     }
@@ -463,12 +496,14 @@ final class MoveRun: @unchecked Sendable {
     private func recordForTally(_ placement: Placement) {
         if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
         caveats.count(placement, of: order)
-        if publishing != nil, !placement.exchange.isEmpty, order.target != .exchange(placement.exchange) {
-            keptExchanges.insert(placement.exchange.exact)
-        }
+        guard publishing != nil else { return }
+        // An exchange that is neither the default one nor the user's choice is the message's original exchange.
+        let usesOriginalExchange = !placement.exchange.isEmpty && order.target != .exchange(placement.exchange)
+        if usesOriginalExchange { reusedExchanges.insert(placement.exchange.exact) }
     }
 
-    /// Sends a message to the target, with the rewritten ``properties``.
+    /// Records a message in the ledger and sends it to the target, with the rewritten ``properties``. If the order has
+    /// a body, that replaces the message's own.
     private func publish(_ delivery: ClientChannel.Delivery, at placement: Placement) {
         func put(_ body: UnsafeRawBufferPointer) {
             ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
@@ -483,16 +518,23 @@ final class MoveRun: @unchecked Sendable {
         of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
     ) throws(WireError) -> Int {
         var added = FieldTable()
+        // A dead letter that is sent back to its origin has its death headers moved into a single new header.
         let deaths =
             order.target == .origin
             ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
         if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
-        let change = added.isEmpty ? HeaderChange.forRepublishing : HeaderChange.forSendingBack
+        let movesDeathHeaders = !added.isEmpty
+        let change = movesDeathHeaders ? HeaderChange.forSendingBack : HeaderChange.forRepublishing
         if order.conversionLeg == .out { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
         let keys = placement.blindCopies
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
         try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
+        return Self.blindCopyHeaderBytes(for: keys)
+    }
+
+    /// The encoded size of a `BCC` header with these keys; 0 if there are none, because no header is added then.
+    private static func blindCopyHeaderBytes(for keys: [RoutingKey]) -> Int {
         guard !keys.isEmpty else { return 0 }
         // The header's name takes 4 bytes: one for its length, and "BCC". The array and each key in it begin with a
         // 1-byte type and a 4-byte length.
@@ -521,27 +563,33 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Reads the queue only while the target keeps up.
+    /// Pauses the source while the target falls behind. Once the move has stopped taking messages, the source is always
+    /// read, so that the broker's last replies can arrive.
     private func pauseOrResumeSource() {
         let keepsUp = target.isWritable && shouldKeepReading
         source.setReading(!isTaking || keepsUp)
     }
 
+    /// Stops passing messages on. The postponed deliveries are held, to be requeued at the end.
     private func stopTaking() {
         isTaking = false
         ledger.holdAcknowledgements()
         while let (next, message) = postponed.popFirst() { next.withDelivery { hold($0, message, nil) } }
         pauseOrResumeSource()
-        heardAt = .now()
+        lastActivityAt = .now()
     }
 
+    /// Marks the run as finished, and returns the final tally with its problem and caveats.
     private func finishAndTally() -> MoveTally {
         isFinished = true
         ledger.abandon()
         var tally = ledger.tally
+        // A reduced count explains the result only if the move got as far as that count.
         let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
         tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
-        if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
+        // The destinations were counted on publishing, so they are accurate only if every message was then moved.
+        let sentBackCount = destinations.values.reduce(0, +)
+        if tally.moved == sentBackCount { tally.destinations = destinations }
         caveats.sharedTargets = publishing?.room.sharedQueues ?? []
         if tally.moved > 0 { tally.caveats = caveats }
         // The tag of a listed message is its place in the list, from 1.
@@ -554,14 +602,14 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: Waiting
 
-    /// Whether the source should deliver more. This also checks `hasEnough`, because on a busy machine `move()` may
-    /// take many seconds to wake up and clear `isTaking`.
-    private var wantsMore: Bool { isTaking && !hasEnough }
+    /// Whether the source should deliver more. This also checks `hasTakenEnough`, because on a busy machine `move()`
+    /// may take many seconds to wake up and clear `isTaking`.
+    private var wantsMore: Bool { isTaking && !hasTakenEnough }
 
     private var hasEnded: Bool { isStopped || failure != nil || problem != nil }
 
     /// Whether nothing more is to be taken from the source.
-    private var hasEnough: Bool {
+    private var hasTakenEnough: Bool {
         if hasEnded || ledger.taken >= order.count { return true }
         if source.isExhausted, postponed.isEmpty { return true }
         return isHoldLimitReached || hasSeenAll
@@ -578,10 +626,11 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the limit for held messages is reached.
     private var isHoldLimitReached: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
 
-    private var hasWaitedEnough: Bool {
+    /// Whether to stop waiting for the target, because a connection has failed or nothing has happened for too long.
+    private var shouldGiveUpOnConfirms: Bool {
         if failure != nil { return true }
-        let limit = isStopped ? Self.stopPatience : Self.patience
-        guard NIODeadline.now() - heardAt > limit else { return false }
+        let limit = isStopped ? Self.stopPatience : Self.confirmPatience
+        guard NIODeadline.now() - lastActivityAt > limit else { return false }
         // While the broker blocks publishers, only a stopped move gives up.
         return isStopped || target.blockedReason == nil
     }
@@ -596,13 +645,15 @@ final class MoveRun: @unchecked Sendable {
         await withCheckedContinuation { continuation in executeOnLoop { continuation.resume(returning: work()) } }
     }
 
+    /// Runs the periodic work, and schedules the next tick. It lets the source check for an empty queue, measures a
+    /// full target again, ends the move if the target has gone silent, and reports the progress.
     private func tick() {
         guard !isFinished else { return }
         if !isCheckingPermissions { source.tick(self) }
         measureTarget()
         let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
-        if wantsMore, awaitsTarget, hasWaitedEnough {
-            end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
+        if wantsMore, awaitsTarget, shouldGiveUpOnConfirms {
+            end(because: "nothing was confirmed for \(Self.confirmPatience.nanoseconds / 1_000_000_000) s")
         }
         reportProgressIfChanged()
         resumeWaiterIfDone()
@@ -620,7 +671,8 @@ final class MoveRun: @unchecked Sendable {
 
 extension UnsafeRawBufferPointer {
     /// Whether the buffer contains `text`, which must not be empty. Uses `memchr` for speed.
-    fileprivate func has(_ text: [UInt8]) -> Bool {
+    fileprivate func containsBytes(_ text: [UInt8]) -> Bool {
+        // `end` is just past the last position at which `text` could begin.
         guard var start = baseAddress, let end = baseAddress?.advanced(by: count - text.count + 1) else { return false }
         while start < end, let candidate = memchr(start, Int32(text[0]), end - start) {
             if memcmp(candidate, text, text.count) == 0 { return true }

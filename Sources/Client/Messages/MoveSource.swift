@@ -71,11 +71,12 @@ final class QueueSource: MoveSource {
     private struct State {
         /// How many `basic.get` requests were sent, how many await a reply, and whether one found the queue empty.
         var gets = (sent: 0, open: 0, foundEmpty: false)
+        /// Whether the consumer has drained the queue. It is not used in `basic.get` mode.
         var isEmpty = false
         /// Whether a request for the queue's length awaits its reply.
-        var isAsking = false
-        /// The run's `heardAt` at the time when the queue last reported that it was empty.
-        var emptySince: NIODeadline?
+        var isAskingForLength = false
+        /// The run's `lastActivityAt` when the queue last reported that it was empty.
+        var activityWhenLastEmpty: NIODeadline?
     }
 
     init(_ order: MoveOrder, on channel: ClientChannel, isAutoDelete: Bool, start: (ready: Int, consumers: Int)) {
@@ -87,7 +88,13 @@ final class QueueSource: MoveSource {
         usesGet = isAutoDelete || order.count == 0
     }
 
-    var allowance: Int? { order.holdsMessages || usesGet ? nil : order.count - order.prefetch }
+    /// The broker delivers `prefetch` messages at once and one more for each acknowledgement, so this many
+    /// acknowledgements bring the total to the order's count. There is no limit if the order holds messages, or in
+    /// `basic.get` mode.
+    var allowance: Int? {
+        if order.holdsMessages || usesGet { return nil }
+        return order.count - order.prefetch
+    }
 
     var isExhausted: Bool {
         let gets = state.value.gets
@@ -97,6 +104,7 @@ final class QueueSource: MoveSource {
 
     var readyAtStart: Int? { start.ready }
 
+    /// Connects the channel's callbacks to the run, and starts the consumer unless `basic.get` is used.
     func begin(for run: MoveRun) async throws(ClientError) {
         channel.onLoop { [self] channel in
             channel.onDelivery = { [self] delivery in
@@ -136,20 +144,20 @@ final class QueueSource: MoveSource {
     /// prefetch count would have allowed by now.
     private func getLimit(for run: MoveRun) -> Int {
         guard order.holdsMessages else { return order.count }
-        return order.prefetch + (order.keeps ? 0 : run.progress.taken)
+        // Each moved message frees a place in the prefetch count. A copied one does not, because it stays held.
+        let freedPlaces = order.keeps ? 0 : run.progress.taken
+        return order.prefetch + freedPlaces
     }
 
     func setReading(_ isReading: Bool) { channel.isReading = isReading }
 
     /// If the queue has delivered nothing for a while, asks whether messages are left.
     func tick(_ run: MoveRun) {
-        let silence = NIODeadline.now() - run.progress.heardAt
-        guard run.acceptsMoreMessages, !usesGet, !state.value.isAsking, run.progress.unanswered == 0,
-            silence > Self.quiet
-        else {
-            return
-        }
-        state.value.isAsking = true
+        let silence = NIODeadline.now() - run.progress.lastActivityAt
+        // The silence says something about the queue only if the run itself is not holding the deliveries up.
+        let isWaitingForDelivery = run.acceptsMoreMessages && !usesGet && run.progress.unanswered == 0
+        guard isWaitingForDelivery, !state.value.isAskingForLength, silence > Self.quiet else { return }
+        state.value.isAskingForLength = true
         channel.ask(QueueDeclare(queue: order.from.name, passive: true)) { [self] reply in
             handleLength(reply, after: silence, for: run)
         }
@@ -157,14 +165,14 @@ final class QueueSource: MoveSource {
 
     /// Decides from the queue's length whether a silent queue is exhausted, or whether the move must give up.
     private func handleLength(_ reply: Result<Method, ClientError>, after silence: TimeAmount, for run: MoveRun) {
-        state.value.isAsking = false
+        state.value.isAskingForLength = false
         guard run.acceptsMoreMessages, case .success(.queueDeclareOK(let queue)) = reply else { return }
         if queue.messageCount == 0 {
             // The reply may overtake deliveries, so the queue must be empty twice with no delivery in between.
-            let heardAt = run.progress.heardAt
-            let wasEmpty = state.value.emptySince == heardAt
+            let lastActivityAt = run.progress.lastActivityAt
+            let wasEmpty = state.value.activityWhenLastEmpty == lastActivityAt
             state.value.isEmpty = wasEmpty
-            state.value.emptySince = heardAt
+            state.value.activityWhenLastEmpty = lastActivityAt
         } else if let reason = reasonToEnd(after: silence, queue, run.progress.tally) {
             run.end(because: reason)
         }
@@ -188,7 +196,11 @@ final class QueueSource: MoveSource {
     }
 
     func stop(for run: MoveRun) async throws(ClientError) {
-        guard !usesGet else { return await run.wait { [self] in state.value.gets.open == 0 || channel.failure != nil } }
+        if usesGet {
+            // There is no consumer to cancel, so wait for the replies to the open requests.
+            await run.wait { [self] in state.value.gets.open == 0 || channel.failure != nil }
+            return
+        }
         try await channel.call(BasicCancel(consumerTag: Self.consumerTag))
     }
 
@@ -203,9 +215,12 @@ final class QueueSource: MoveSource {
     func finish(_ tally: inout MoveTally) {
         channel.dropCallbacks()
         tally.consumers = start.consumers
-        // The broker does not say which acknowledgements it had stored when it failed.
-        if channel.failure != nil, !order.keeps, order.target != .nowhere { tally.unsure += tally.moved }
-        if tally.held(by: order) >= HoldStatus.maxMessages { tally.beyondLimit = max(0, start.ready - tally.seen) }
+        // After a failure, it is unknown which acknowledgements the broker had stored. Any moved message may then still
+        // be in this queue as well.
+        let mayLeaveDuplicates = !order.keeps && order.target != .nowhere
+        if channel.failure != nil, mayLeaveDuplicates { tally.unsure += tally.moved }
+        let hasReachedHoldLimit = tally.held(by: order) >= HoldStatus.maxMessages
+        if hasReachedHoldLimit { tally.beyondLimit = max(0, start.ready - tally.seen) }
     }
 }
 
@@ -219,6 +234,7 @@ final class ListedSource: MoveSource {
     /// Within the run, a message's tag is its position in the list, counted from 1.
     private struct State {
         var supplied = 0
+        /// The tag of the last `multiple` acknowledgement.
         var acknowledged = 0
         /// The broker's delivery tags of the messages that have left their queue.
         var gone: Set<UInt64> = []
@@ -245,6 +261,8 @@ final class ListedSource: MoveSource {
         }
     }
 
+    /// Translates the run's tags, which are positions in the list, to the broker's delivery tags, and acknowledges each
+    /// of those once through the hold.
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         let firstIndex = multiple ? state.value.acknowledged : Int(tag) - 1
         if multiple { state.value.acknowledged = Int(tag) }
@@ -260,13 +278,14 @@ final class ListedSource: MoveSource {
 
     func finish(_ tally: inout MoveTally) {
         tally.gone = state.value.gone
-        // The broker does not say which acknowledgements it had stored when it failed.
+        // After a failure, it is unknown which acknowledgements the broker had stored.
         if hold?.failure != nil { tally.unsure += state.value.gone.count }
     }
 }
 
 extension MoveOrder {
-    /// The maximum number of unacknowledged deliveries. It is kept low because messages that are not moved are requeued
+    /// The maximum number of unacknowledged deliveries. With a selection it is the most that may be held, because any
+    /// number of messages may be skipped. Otherwise it never exceeds the count, because surplus messages are requeued
     /// at the end, which may count towards their delivery limit.
     var prefetch: Int {
         guard selection.isEmpty else { return HoldStatus.maxMessages }

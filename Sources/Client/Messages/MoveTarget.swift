@@ -14,8 +14,10 @@ protocol MoveTarget: AnyObject, Sendable {
     /// Why the broker is blocking publishers; nil if it is not.
     var blockedReason: String? { get }
 
+    /// Prepares the target. It is called once, before the first message.
     func begin(for run: MoveRun) async throws(ClientError)
-    func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
+    /// Sends or stores one message. The buffers are valid only during the call.
+    func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
     /// Drops any references to the run, and closes everything that the target has opened.
     func finish() async
 }
@@ -54,12 +56,15 @@ final class BrokerTarget: MoveTarget {
         try await channel.call(ConfirmSelect())
     }
 
-    func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        let cachedTemplate = lastTemplate.value.flatMap {
-            $0.exchange.exact == place.exchange.exact && $0.key == place.key ? $0.value : nil
+    func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
+    {
+        let template: PublishTemplate
+        if let last = lastTemplate.value, last.exchange.exact == placement.exchange.exact, last.key == placement.key {
+            template = last.value
+        } else {
+            template = PublishTemplate(exchange: placement.exchange, key: placement.key)
         }
-        let template = cachedTemplate ?? PublishTemplate(exchange: place.exchange, key: place.key)
-        lastTemplate.value = (place.exchange, place.key, template)
+        lastTemplate.value = (placement.exchange, placement.key, template)
         channel.publish(template, properties: properties, body: body)
     }
 
@@ -89,19 +94,24 @@ final class FileTarget: MoveTarget {
 
     var isWritable: Bool { writer.waitingBytes < Self.maxBatchBytes }
 
-    func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
+    func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
+    {
         var message = SavedMessage(
-            queue: queue, exchange: place.exchange, key: place.key, properties: Array(properties), body: Array(body))
+            queue: queue, exchange: placement.exchange, key: placement.key, properties: Array(properties),
+            body: Array(body))
         message.savedAt = startedAt
         writer.add(message)
         state.value.count += 1
         guard !state.value.isWriting else { return }
         state.value.isWriting = true
+        // Write after the loop's current task, so that messages that arrive together share one sync.
         run.executeOnLoop { [self] in write(for: run) }
     }
 
     func finish() async { if case .success(let file) = await writer.finish() { file.close() } }
 
+    /// Writes the waiting messages as one batch, and then confirms them all, or refuses them if the write failed.
+    /// Messages that arrive meanwhile start the next batch.
     private func write(for run: MoveRun) {
         writer.flush { [self, lastNumber = state.value.count] failure in
             run.executeOnLoop { [self] in
@@ -122,7 +132,8 @@ final class NoTarget: MoveTarget {
 
     init(on loop: any EventLoop) { count = .makeBoxSendingValue(0, eventLoop: loop) }
 
-    func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
+    func put(_ placement: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
+    {
         count.value += 1
         run.executeOnLoop { [number = count.value] in
             run.handleConfirm(number, multiple: false, isAck: true)

@@ -37,13 +37,15 @@ actor PermissionProbe {
             if !isAboutKey || refusals > Self.maxRefusals {
                 missing.insert(wholeExchange)
             } else if permission.key != nil {
+                // The user may write to the exchange, but not with this routing key.
                 missing.insert(permission)
             }
         }
         return missing
     }
 
-    /// The broker's reply text if it refuses any of these permissions; nil if it grants all.
+    /// Publishes an empty message for each permission and rolls the transaction back. Returns the broker's reply text
+    /// if it refuses any of them; nil if it grants all.
     private func refusal(of wanted: Set<WritePermission>) async throws(ClientError) -> String? {
         let channel = try await transactionalChannel()
         channel.onLoop { channel in
@@ -59,6 +61,7 @@ actor PermissionProbe {
             try await channel.call(TxRollback())
             return nil
         } catch .refused(ReplyCode.accessRefused.rawValue, let text) {
+            // The refusal has closed the channel.
             self.channel = nil
             refusals += 1
             return text
@@ -84,6 +87,7 @@ extension MessageMover: PermissionChecking {
         async throws(EndpointError) -> Set<WritePermission>
     {
         try await withConnection(to: vhost, at: endpoint) { connection in
+            // Aborting the connection makes the probe throw `disconnected`, which is reported as a timeout below.
             let timeout = Task {
                 try await Task.sleep(for: Self.permissionPatience)
                 await connection.abort()

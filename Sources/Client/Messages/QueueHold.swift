@@ -14,10 +14,13 @@ internal import WarrenTopology
 /// limit the size of the next round.
 final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
+        /// The messages that the caller has not dequeued yet.
         var newMessages: [ReadMessage] = []
+        /// The delivery tags of the messages that are held now.
         var tags: Set<UInt64> = []
         var received = 0
-        var unseen = 0
+        /// The number of messages that are held but not shown, because the byte limit was reached.
+        var unshownCount = 0
         var bytes = 0
         var largestSize = 1
         var status = HoldStatus()
@@ -44,10 +47,10 @@ final class QueueHold: MessageSource, MessageMoving {
     /// After this time without a delivery, the queue is asked whether it still has messages.
     private static let emptyCheckDelay: Duration = .seconds(1)
     /// The time between two checks while waiting for deliveries or for a move.
-    private static let pace: Duration = .milliseconds(20)
+    private static let pollInterval: Duration = .milliseconds(20)
     /// How long to wait for a delivery if the queue has other consumers. The wait is short because one of them may be
     /// the single active consumer.
-    private static let patience: Duration = .seconds(5)
+    private static let sharedQueuePatience: Duration = .seconds(5)
 
     private let plan: MovePlan
     private let safety: SafetyCopy
@@ -76,9 +79,11 @@ final class QueueHold: MessageSource, MessageMoving {
         }
     }
 
+    /// Records the channel's deliveries, and marks the hold as failed if the consumer, the channel or the safety copy
+    /// fails.
     private func setCallbacks() {
         channel.onLoop { [self] channel in
-            channel.onDelivery = { [weak self] in self?.keep($0) }
+            channel.onDelivery = { [weak self] in self?.recordDelivery($0) }
             channel.onCancel = { [weak self] _ in
                 self?.fail("the queue was deleted, or the broker took its messages back")
             }
@@ -113,12 +118,14 @@ final class QueueHold: MessageSource, MessageMoving {
 
     private var queue: String { plan.order.from.name }
 
+    /// How many messages are held and how many are not shown yet. The hold counts as still reading until the caller has
+    /// dequeued every message.
     var hold: HoldStatus? {
         contents.withLock { contents in
             var status = contents.status
             status.held = contents.tags.count
             status.isReading = status.isReading || !contents.newMessages.isEmpty
-            status.waiting += contents.unseen
+            status.waiting += contents.unshownCount
             return status
         }
     }
@@ -128,7 +135,7 @@ final class QueueHold: MessageSource, MessageMoving {
 
     private var received: Int { contents.withLock { $0.received } }
 
-    private func keep(_ delivery: ClientChannel.Delivery) {
+    private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         var message = ReadMessage(delivery.message)
         message.tag = delivery.tag
         safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
@@ -138,7 +145,7 @@ final class QueueHold: MessageSource, MessageMoving {
             if contents.bytes < HoldStatus.maxBytes {
                 contents.newMessages.append(message)
             } else {
-                contents.unseen += 1
+                contents.unshownCount += 1
             }
             contents.tags.insert(delivery.tag)
             contents.received += 1
@@ -149,6 +156,8 @@ final class QueueHold: MessageSource, MessageMoving {
 
     private func fail(_ reason: String) { contents.withLock { $0.failure = $0.failure ?? reason } }
 
+    /// Reads round after round, until `count` messages are held, the byte limit is reached, the queue is empty or a
+    /// round delivers nothing.
     private func read(_ count: Int, usesGet: Bool) async throws(ClientError) {
         var isDelivering = true
         while !Task.isCancelled, failure == nil {
@@ -161,7 +170,8 @@ final class QueueHold: MessageSource, MessageMoving {
                 // The last message arrives after its `basic.get-ok`, so make one more round trip to wait for it.
                 _ = try await channel.count(queue)
             } else {
-                try await consume(roundSize, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
+                let patience = consumers > 0 ? Self.sharedQueuePatience : Duration(QueueSource.maxQuiet)
+                try await consume(roundSize, patience: patience)
             }
             isDelivering = received > receivedBefore
         }
@@ -180,7 +190,7 @@ final class QueueHold: MessageSource, MessageMoving {
     }
 
     /// Receives up to `count` messages with a new consumer, then cancels the consumer. Its deliveries stay
-    /// unacknowledged on the channel.
+    /// unacknowledged on the channel. `patience` is how long to wait for each next delivery.
     private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
         let goal = received + count
         let tag = HoldStatus.tagPrefix + "\(received)"
@@ -189,7 +199,7 @@ final class QueueHold: MessageSource, MessageMoving {
         var lastDelivery = (count: received, at: ContinuousClock.now)
         while received < goal, failure == nil, .now - lastDelivery.at < patience {
             // If the task is cancelled, the consumer must still be cancelled below.
-            do { try await Task.sleep(for: Self.pace) } catch { break }
+            do { try await Task.sleep(for: Self.pollInterval) } catch { break }
             if received > lastDelivery.count { lastDelivery = (received, .now) }
             // Stop if the queue is empty: other consumers may have taken the messages, or the messages may have
             // expired.
@@ -229,6 +239,8 @@ final class QueueHold: MessageSource, MessageMoving {
         return await moveRemainder(of: order, after: tally, at: endpoint, report: report)
     }
 
+    /// Moves the unread messages that follow the listed ones in a second run. Returns `tally`, which is the first
+    /// run's, combined with the tally of the second.
     private func moveRemainder(
         of order: MoveOrder, after tally: MoveTally, at endpoint: any Inspecting,
         report: @escaping @Sendable (MoveTally) -> Void
@@ -250,10 +262,11 @@ final class QueueHold: MessageSource, MessageMoving {
         }
         // The remainder includes messages that are held but not shown, which the second run could not reach.
         let unreachedCount = max(0, order.remainder - remainderTally.seen)
-        remainderTally.beyondLimit += min(contents.withLock { $0.unseen }, unreachedCount)
+        remainderTally.beyondLimit += min(contents.withLock { $0.unshownCount }, unreachedCount)
         return tally.followed(by: remainderTally)
     }
 
+    /// Removes these messages from their queue. Tags that are no longer held are ignored.
     func acknowledge(_ tags: [UInt64]) {
         let heldTags = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
         for tag in heldTags { safety.markAcknowledged(tag, multiple: false) }
@@ -276,10 +289,12 @@ final class QueueHold: MessageSource, MessageMoving {
         await closing.value
     }
 
+    /// Stops the `reading` task, waits for running moves, requeues the held messages and closes the connection. It then
+    /// records which messages may have been lost.
     private func putBack(after reading: Task<Void, Never>?) async {
         reading?.cancel()
         await reading?.value
-        while contents.withLock({ $0.runningMoves > 0 }) { try? await Task.sleep(for: Self.pace) }
+        while contents.withLock({ $0.runningMoves > 0 }) { try? await Task.sleep(for: Self.pollInterval) }
         // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
         // If the nack fails, the broker has already requeued them, and the safety copy is kept.
         let heldCount = contents.withLock { $0.tags.count }

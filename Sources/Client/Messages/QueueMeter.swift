@@ -14,6 +14,9 @@ struct QueueMeter: Sendable {
     let channel: ClientChannel
     let endpoint: any Inspecting
 
+    /// Measures a queue's length, and its size in bytes if the request asks for that. The management API's figures lag
+    /// behind, so this polls until they are present and agree with the current message count.
+    ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be determined, for example because the
     ///   queue is exclusive to another connection.
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
@@ -28,7 +31,8 @@ struct QueueMeter: Sendable {
             var length = try await countMessages(for: request)
             let elapsed = ContinuousClock.now - start
             let messageCount = length.total ?? length.ready
-            if length.total != nil || !request.wantsTotal {
+            let hasRequestedCount = length.total != nil || !request.wantsTotal
+            if hasRequestedCount {
                 guard request.wantsBytes, messageCount > 0 else { return length }
                 // Only the statistics report the size in bytes. RabbitMQ collects the size and the message count
                 // separately, and may list messages with a size of 0. So the size is trusted only one interval after
@@ -45,9 +49,7 @@ struct QueueMeter: Sendable {
                         try await waitForStatistics()
                         continue
                     }
-                    // If the queue has grown since the statistics were collected, scale the size up.
-                    let growth = max(1, Double(messageCount) / Double(statisticsCount))
-                    length.bytes = Int(min(Double(bytes) * growth, TargetRoom.maxEstimatedBytes))
+                    length.bytes = Self.scale(bytes, fromCount: statisticsCount, toCount: messageCount)
                     return length
                 }
             }
@@ -56,14 +58,20 @@ struct QueueMeter: Sendable {
         }
     }
 
+    /// Scales a size in bytes up if the queue has grown since the statistics were collected. It never scales down.
+    private static func scale(_ bytes: Int, fromCount statisticsCount: Int, toCount currentCount: Int) -> Int {
+        let growth = max(1, Double(currentCount) / Double(statisticsCount))
+        return Int(min(Double(bytes) * growth, TargetRoom.maxEstimatedBytes))
+    }
+
     /// The ready messages of a queue now, and all its messages if the request asks for them.
     private func countMessages(for request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let id = request.queue.id
         var length = try await count(id.name)
         if request.wantsTotal {
-            length.total = try await endpoint.listedQueue(id, withStatistics: false).messages.map {
-                max($0, length.ready)
-            }
+            let reportedTotal = try await endpoint.listedQueue(id, withStatistics: false).messages
+            // The reported total may be out of date, but the true total is never less than the ready messages.
+            if let reportedTotal { length.total = max(reportedTotal, length.ready) }
         }
         return length
     }
@@ -87,6 +95,7 @@ struct QueueMeter: Sendable {
         }
     }
 
+    /// Waits until RabbitMQ has collected its statistics again. Returns at once for any other broker.
     private func waitForStatistics() async throws(EndpointError) {
         let broker = try await endpoint.capabilities()
         if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }

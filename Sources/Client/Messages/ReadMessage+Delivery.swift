@@ -4,7 +4,8 @@ internal import WarrenAMQPClient
 internal import WarrenMessagesModel
 
 extension ReadMessage {
-    /// Copies a delivery. Properties that cannot be read are replaced by a header that says so.
+    /// Copies a delivery, with at most `keptBytes` of its body. Properties that cannot be read are replaced by a header
+    /// that says so.
     init(_ message: ClientMessage, keptBytes: Int = .max) {
         self.init(addressOf: message)
         body = Array(message.body.prefix(keptBytes))

@@ -17,22 +17,27 @@ final class SafetyCopy: Sendable {
         var whenReturned: [Hazard] = []
         /// The ways in which the message could be lost if it is added to the target.
         var whenAdded: [Hazard] = []
-        var hasLeft = false
+        /// Whether the message was acknowledged on its own, and so has left its source queue.
+        var isAcknowledged = false
     }
 
     private struct Contents {
         /// The messages that are at risk, keyed by their delivery tags.
         var entries: [UInt64: Entry] = [:]
         /// All deliveries up to this tag have left their queue.
-        var leftUpTo: UInt64 = 0
+        var acknowledgedUpTo: UInt64 = 0
         var hasUnwritten = false
         /// The target queues that could lose a message, according to the `whenAdded` hazards of the entries.
         var targets: Set<ExactName> = []
+        /// What was observed when the messages were requeued; nil until then.
         var report: ReturnReport?
 
-        func hasLeft(_ tag: UInt64) -> Bool { tag <= leftUpTo || entries[tag]?.hasLeft == true }
+        func isAcknowledged(_ tag: UInt64) -> Bool { tag <= acknowledgedUpTo || entries[tag]?.isAcknowledged == true }
 
-        var returned: [Entry] { entries.filter { !hasLeft($0.key) && !$0.value.whenReturned.isEmpty }.map(\.value) }
+        /// The messages that go back to their queue, and that this could lose.
+        var requeuedWithHazards: [Entry] {
+            entries.filter { tag, entry in !isAcknowledged(tag) && !entry.whenReturned.isEmpty }.map(\.value)
+        }
     }
 
     /// How long to wait for requeued messages to show in the queue's length, or for consumers to empty the target
@@ -48,7 +53,8 @@ final class SafetyCopy: Sendable {
     private let began = ContinuousClock.now
     private let contents = Mutex(Contents())
 
-    /// If the plan expects a copy, its file is created at once, before any message is taken.
+    /// Prepares a copy in the order's directory, if the order names one. If the plan expects messages to be at risk,
+    /// the file is created now, before any message is taken. Otherwise it is created only when it is first needed.
     init(_ plan: MovePlan) throws(MessageFileError) {
         let queue = plan.order.from
         self.queue = queue
@@ -64,7 +70,12 @@ final class SafetyCopy: Sendable {
         writer = MoveNotice(plan).needsSafetyCopy ? BatchWriter(try open()) : BatchWriter(open: open)
     }
 
-    /// Adds a delivery unless it has no hazards. It reaches the disk with the next ``flush(then:)``.
+    /// Adds a delivery that has hazards, or updates the hazards of one that was added before. The message reaches the
+    /// disk with the next ``flush(then:)``.
+    ///
+    /// - Parameters:
+    ///   - whenReturned: The ways in which requeueing could lose the message.
+    ///   - whenAdded: The ways in which the `targets`, the queues that it is published to, could lose the message.
     func add(
         _ delivery: ClientChannel.Delivery, whenReturned: [Hazard] = [], whenAdded: [Hazard] = [],
         to targets: [QueueBehaviour] = []
@@ -94,27 +105,31 @@ final class SafetyCopy: Sendable {
 
     /// Writes the new messages in the background.
     func flushIfNeeded(onFailure: @escaping @Sendable (MessageFileError) -> Void) {
-        guard contents.withLock({ exchange(&$0.hasUnwritten, with: false) }) else { return }
-        flush { $0.map(onFailure) }
+        let hadUnwritten = contents.withLock { exchange(&$0.hasUnwritten, with: false) }
+        guard hadUnwritten else { return }
+        flush { failure in
+            if let failure { onFailure(failure) }
+        }
     }
 
     /// Records that a message was acknowledged in its source queue. With `multiple`, so were all earlier ones.
     func markAcknowledged(_ tag: UInt64, multiple: Bool) {
-        contents.withLock { if multiple { $0.leftUpTo = tag } else { $0.entries[tag]?.hasLeft = true } }
+        contents.withLock { if multiple { $0.acknowledgedUpTo = tag } else { $0.entries[tag]?.isAcknowledged = true } }
     }
 
-    /// Requeues the channel's unacknowledged deliveries once their copy is on disk, and checks by the queue's length
-    /// whether any were dropped. Returns once the queue has processed them.
+    /// Requeues the channel's `count` unacknowledged deliveries once their copy is on disk, and returns once the queue
+    /// has processed them. If requeueing could drop some, it compares the queue's length before and after.
     func requeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
         _ = await writer?.finish()
-        let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
+        let hazards = Set(contents.withLock { $0.requeuedWithHazards }.flatMap(\.whenReturned))
         let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
         channel.onLoop { if $0.failure == nil { $0.requeueAll() } }
         let countsAfter = try await channel.count(queue.name)
         guard let countsBefore else { return }
         var report = ReturnReport(
             returned: count, readyBefore: countsBefore.ready, time: Int(Date().timeIntervalSince1970))
-        if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
+        let areAllKnownSafe = hazards.allSatisfy { $0.isSurvived(after: report) }
+        if !areAllKnownSafe {
             report.isCountRestored = try await waitForLength(
                 countsBefore.ready + count, on: channel, lastSeen: countsAfter.ready)
         }
@@ -139,8 +154,8 @@ final class SafetyCopy: Sendable {
         return false
     }
 
-    /// Removes the messages that are known to have survived from the copy, and returns what is left. `meter` counts the
-    /// queues at the target.
+    /// Removes the messages that are known to have survived from the copy. Returns what is still at risk; nil if
+    /// nothing is and the copy did not fail. `meter` counts the queues at the target.
     func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
         let consumedWithin = writer == nil ? nil : await waitForConsumers(meter)
         let (returnedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
@@ -157,16 +172,17 @@ final class SafetyCopy: Sendable {
         return risk.count == 0 && risk.problem == nil ? nil : risk
     }
 
-    /// The positions in the file of the messages that may have been dropped: those that were requeued, and those
-    /// that were added to the target.
+    /// The positions in the file of the messages that may have been dropped: those that were requeued, and those that
+    /// were added to the target. `consumedWithin` is the time that consumers took to empty the target queues; nil if
+    /// they were not seen to do so.
     private func positionsAtRisk(consumedWithin: Duration?) -> (returned: [Int], added: [Int]) {
         contents.withLock { contents in
-            let returnedAtRisk = contents.returned.filter { entry in
+            let returnedAtRisk = contents.requeuedWithHazards.filter { entry in
                 guard let report = contents.report else { return true }
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
             let addedAtRisk = contents.entries.filter { tag, entry in
-                guard contents.hasLeft(tag) else { return false }
+                guard contents.isAcknowledged(tag) else { return false }
                 guard let consumedWithin else { return !entry.whenAdded.isEmpty }
                 return !entry.whenAdded.allSatisfy { $0.isSurvived(consumedWithin: consumedWithin) }
             }

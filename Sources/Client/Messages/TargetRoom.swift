@@ -51,12 +51,21 @@ struct TargetRoom {
         var credit = 0
         /// Whether nothing was published since the last complete measurement.
         var isFresh = false
+
+        /// Estimates the queue's size once it has `newCount` messages, assuming that additional messages have the
+        /// average size. The estimate does not fall unless the queue is empty.
+        func estimatedBytes(forCount newCount: Int) -> Int {
+            guard newCount != 0 else { return 0 }
+            let scaledBytes = Double(bytes) * Double(newCount) / Double(max(1, count))
+            return max(bytes, Int(min(scaledBytes, TargetRoom.maxEstimatedBytes)))
+        }
     }
 
     /// The queue that the messages come from, if it is on this broker. The move's own consumer makes no room there.
     private let source: String?
     private var gauges: [ExactName: Gauge] = [:]
 
+    /// Whether a queue that no other client seems to use may be filled to its limit, without headroom.
     private let fillsIdleQueues: Bool
     /// Whether a part of each limit is left free for other publishers. This is turned off as a last resort, for
     /// messages that cannot safely stay in their source queue.
@@ -76,16 +85,18 @@ struct TargetRoom {
         self.fillsIdleQueues = fillsIdleQueues
     }
 
-    /// The part of a queue's capacity that the move may use.
-    private func allowance(in queue: QueueInfo, _ capacity: Capacity) -> Capacity {
+    /// The part of a queue's capacity that the move may use: its limits minus the headroom for other publishers.
+    private func usableCapacity(in queue: QueueInfo, _ capacity: Capacity) -> Capacity {
         let isShared = sharedQueues.contains(queue.name.exact)
-        guard leavesHeadroom, capacity.dropsHead, isShared || !fillsIdleQueues else { return capacity }
+        let mayFillToLimit = fillsIdleQueues && !isShared
+        // Only a queue that drops its oldest messages needs headroom. Any other refuses new ones when it is full.
+        guard leavesHeadroom, capacity.dropsHead, !mayFillToLimit else { return capacity }
         let divisor = isShared ? Self.sharedHeadroomDivisor : Self.idleHeadroomDivisor
-        var allowance = capacity
-        allowance.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
-        // A message that is larger than the allowance must still be able to enter the empty queue.
-        if gauges[queue.name.exact]?.count != 0 { allowance.maxBytes = capacity.maxBytes.map { $0 - $0 / divisor } }
-        return allowance
+        var usable = capacity
+        usable.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
+        // A message that is larger than the usable size must still be able to enter the empty queue.
+        if gauges[queue.name.exact]?.count != 0 { usable.maxBytes = capacity.maxBytes.map { $0 - $0 / divisor } }
+        return usable
     }
 
     /// Creates the request for a complete measurement. It is used the first time, and to check whether a queue that
@@ -96,11 +107,12 @@ struct TargetRoom {
             wantsBytes: capacity.maxBytes != nil && gauges[queue.name.exact] == nil)
     }
 
-    /// How many more messages the queue's length limit allows; nil if consumers may make room.
+    /// How many more messages the queue's length limit allows. Nil if the queue has no such limit, has not been
+    /// measured, or has consumers that may make room.
     func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
         if capacity.dropsAtOnce { return 0 }
         guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
-        return allowance(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }
+        return usableCapacity(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }
     }
 
     /// Records a measurement. It must have been taken while no message of the move was on its way to the queue.
@@ -109,13 +121,12 @@ struct TargetRoom {
         gauge.notReady = length.total.map { $0 - length.ready } ?? gauge.notReady
         gauge.isFresh = length.total != nil || !request.capacity.dropsHead
         // If unacknowledged messages count towards the limit, fewer ready messages do not prove that there is more
-        // room.
+        // room. So only a complete measurement may lower the count.
         let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
-        // Assume that the messages of other publishers have the average size.
-        let scaledBytes = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
-        let estimatedBytes = max(gauge.bytes, Int(min(scaledBytes, Self.maxEstimatedBytes)))
-        gauge.bytes = length.bytes ?? (count == 0 ? 0 : estimatedBytes)
-        let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
+        gauge.bytes = length.bytes ?? gauge.estimatedBytes(forCount: count)
+        // The gauge already includes the move's own messages, so any further growth comes from other publishers.
+        let wasMeasuredBefore = gauges[request.queue.name.exact] != nil
+        let hasOtherPublishers = wasMeasuredBefore && count > gauge.count
         gauge.count = count
         gauge.hasConsumers = length.hasConsumers && request.queue.name.exact != source.exact
         if request.capacity.dropsHead, gauge.hasConsumers || hasOtherPublishers {
@@ -134,20 +145,20 @@ struct TargetRoom {
     ) -> Shortage? {
         var updatedGauges: [(queue: ExactName, gauge: Gauge)] = []
         for (queue, capacity) in limits {
-            var shortage: Shortage { Shortage(request: fullMeasurement(of: queue, capacity)) }
-            if capacity.dropsAtOnce {
-                return Shortage(request: shortage.request, reason: reasonToStop(at: queue, capacity))
-            }
-            guard var gauge = gauges[queue.name.exact] else { return shortage }
+            var fullRequest: Request { fullMeasurement(of: queue, capacity) }
+            if capacity.dropsAtOnce { return Shortage(request: fullRequest, reason: reasonToStop(at: queue, capacity)) }
+            guard var gauge = gauges[queue.name.exact] else { return Shortage(request: fullRequest) }
             let size = capacity.size(body: bodyBytes, properties: propertyBytes)
-            let allowance = allowance(in: queue, capacity)
-            let fitsLength = gauge.count < allowance.maxLength ?? .max
-            guard fitsLength, size <= (allowance.maxBytes ?? .max) - gauge.bytes else {
+            let usable = usableCapacity(in: queue, capacity)
+            let fitsLength = gauge.count < usable.maxLength ?? .max
+            guard fitsLength, size <= (usable.maxBytes ?? .max) - gauge.bytes else {
+                // The queue is declared full only on a fresh measurement. Otherwise it is measured again first.
                 let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
                 return Shortage(
-                    request: shortage.request, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
+                    request: fullRequest, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
             }
             guard gauge.credit > 0 else {
+                // The message seems to fit, but the next quick count is due.
                 return Shortage(
                     request: Request(queue: queue, capacity: capacity, wantsTotal: false, wantsBytes: false))
             }
@@ -161,7 +172,8 @@ struct TargetRoom {
         return nil
     }
 
-    /// Why a move stops at a queue without room.
+    /// Why a move stops at a queue without room. `isBytes` names the size limit in the text instead of the length
+    /// limit.
     func reasonToStop(at queue: QueueInfo, _ capacity: Capacity, isBytes: Bool = false) -> String {
         if capacity.dropsAtOnce { return "\(queue.name) would drop them: its message TTL is 0" }
         let limit = isBytes ? (capacity.maxBytes ?? 0).counting("byte") : (capacity.maxLength ?? 0).counting("message")
@@ -169,7 +181,8 @@ struct TargetRoom {
         let notReadyClause =
             notReady > 0 ? ", and it has \(notReady.grouped) unacknowledged, delayed or waiting as dead letters" : ""
         let headroomClause =
-            allowance(in: queue, capacity) == capacity ? "" : ", including the room that is left to other publishers"
+            usableCapacity(in: queue, capacity) == capacity
+            ? "" : ", including the room that is left to other publishers"
         return "\(queue.name) is full: its limit is \(limit)\(headroomClause)\(notReadyClause)"
     }
 }

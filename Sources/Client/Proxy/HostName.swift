@@ -11,7 +11,9 @@ package struct HostName: Hashable, Sendable {
     /// Whether the host is `localhost`, in 127.0.0.0/8, or ::1, in any spelling of the address.
     package var isLoopback: Bool {
         if text == "localhost" { return true }
-        return addressBytes != nil && ["127.0.0.0/8", "::1", "::ffff:127.0.0.0/104"].contains(where: isCovered)
+        // The last range is 127.0.0.0/8 as IPv4-mapped IPv6 addresses.
+        let loopbackRanges: [Substring] = ["127.0.0.0/8", "::1", "::ffff:127.0.0.0/104"]
+        return addressBytes != nil && loopbackRanges.contains(where: isCovered)
     }
 
     /// Whether the host is an IPv4 or IPv6 address.
@@ -50,11 +52,14 @@ package struct HostName: Hashable, Sendable {
     /// Whether an entry of `no_proxy` includes the host. A name includes its subdomains; an address may have the length
     /// of a prefix, as in `10.0.0.0/8`. Names are not resolved.
     func isCovered(by entry: Substring) -> Bool {
-        guard let addressBytes else {
-            let labels = text.split(separator: ".")
-            let domain = entry.lowercased().split(separator: ".")
-            return !domain.isEmpty && labels.suffix(domain.count).elementsEqual(domain)
-        }
+        if let addressBytes { return Self.isInNetwork(addressBytes, entry) }
+        let labels = text.split(separator: ".")
+        let domain = entry.lowercased().split(separator: ".")
+        return !domain.isEmpty && labels.suffix(domain.count).elementsEqual(domain)
+    }
+
+    /// Whether an address is in a network such as `10.0.0.0/8`. An entry without a prefix length is a single address.
+    private static func isInNetwork(_ addressBytes: [UInt8], _ entry: Substring) -> Bool {
         let parts = entry.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         guard let network = HostName(parts[0]).addressBytes, network.count == addressBytes.count,
             let prefixLength = parts.count == 1 ? addressBytes.count * 8 : Int(parts[1]),
@@ -62,7 +67,8 @@ package struct HostName: Hashable, Sendable {
         else { return false }
         // The address and the network must agree in every bit of the prefix.
         return (0..<prefixLength).allSatisfy { bit in
-            (addressBytes[bit / 8] ^ network[bit / 8]) & (0x80 >> (bit % 8)) == 0
+            let mask: UInt8 = 0x80 >> (bit % 8)
+            return (addressBytes[bit / 8] & mask) == (network[bit / 8] & mask)
         }
     }
 

@@ -21,7 +21,8 @@ package enum ProxyRules: Hashable, Sendable {
             case .environment:
                 try Self.proxy(in: ProcessInfo.processInfo.environment, for: host, isEncrypted: isEncrypted)
             }
-        guard let proxy, !host.isPlain else { return proxy }
+        guard let proxy else { return nil }
+        if host.isPlain { return proxy }
         throw ProxyError(nil, "the proxy \(proxy) needs a host name of at most 255 ASCII letters, digits and dots")
     }
 
@@ -30,23 +31,27 @@ package enum ProxyRules: Hashable, Sendable {
         if case .always = self { false } else { host.isLoopback }
     }
 
-    /// Whether a password may go to the host without TLS. A proxy on loopback counts as an encrypted tunnel.
+    /// Whether a password may be sent to the host without TLS. The host must be a loopback address. If a proxy is used,
+    /// it must be on loopback too, where it counts as an encrypted tunnel such as `ssh -D`.
     package func isPrivate(_ host: HostName) -> Bool {
         if case .always(let proxy) = self { host.isLoopback && proxy.host.isLoopback } else { host.isLoopback }
     }
 
+    /// The proxy that these environment variables select for a host; nil if they name none, or if the host is a
+    /// loopback address or is listed in `no_proxy`.
     static func proxy(
         in variables: [String: String], for host: HostName, isEncrypted: Bool
     ) throws(ProxyError) -> ProxyServer? {
-        func first(of names: [String]) -> (name: String, value: String)? {
+        func firstNonEmptyVariable(among names: [String]) -> (name: String, value: String)? {
             names.map { (name: $0, value: variables[$0] ?? "") }.first { !$0.value.isEmpty }
         }
-        let exceptions = first(of: ["no_proxy", "NO_PROXY"])?.value.split { $0 == "," || $0.isWhitespace } ?? []
+        let noProxy = firstNonEmptyVariable(among: ["no_proxy", "NO_PROXY"])?.value ?? ""
+        let exceptions = noProxy.split { $0 == "," || $0.isWhitespace }
         let isExempt = host.isLoopback || exceptions.contains { $0 == "*" || host.isCovered(by: $0) }
         if isExempt { return nil }
         // HTTP_PROXY is left out: under CGI, the client of a web server can set that variable.
         let names = (isEncrypted ? ["https_proxy", "HTTPS_PROXY"] : ["http_proxy"]) + ["all_proxy", "ALL_PROXY"]
-        guard let setting = first(of: names) else { return nil }
+        guard let setting = firstNonEmptyVariable(among: names) else { return nil }
         return try ProxyServer(setting.value, variable: setting.name)
     }
 }

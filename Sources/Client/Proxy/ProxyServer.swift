@@ -24,7 +24,7 @@ package struct ProxyServer: Hashable, Sendable {
     private static let defaultPort = 1080
 
     /// Reads `http://[user:password@]host:port`, `socks5://host:port` or `socks5h://host:port`. The default scheme is
-    /// http.
+    /// http. `variable` is the environment variable that the text came from, for error messages.
     ///
     /// - Throws: If the text is not such a URL.
     package init(_ text: String, variable: String? = nil) throws(ProxyError) {
@@ -103,7 +103,7 @@ extension ProxyServer: CustomStringConvertible, CustomReflectable {
 
 /// Why a proxy setting cannot be used. The setting may hold a password, so the error does not repeat it.
 package struct ProxyError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What is wrong and what to do, after the name of the variable.
+    /// What is wrong and what to do. It begins with the name of the environment variable, if the setting came from one.
     package let description: String
 
     init(_ variable: String?, _ reason: String) { description = variable.map { "\($0): \(reason)" } ?? reason }

@@ -20,7 +20,7 @@ package struct Connector: Sendable {
     private static let noticeDelay: Duration = .seconds(2)
     /// How long to keep waiting after that notice if all addresses are complete URLs. The console then opens without an
     /// answer.
-    private static let wholeURLTimeout: Duration = .seconds(10)
+    private static let completeURLTimeout: Duration = .seconds(10)
     /// How long to keep waiting if a scheme or port has to be guessed. This is practically unlimited, because each
     /// attempt has its own timeout.
     private static let searchTimeout: Duration = .seconds(3600)
@@ -59,23 +59,25 @@ package struct Connector: Sendable {
     package func find() async throws -> (urls: [String], login: Login?) {
         let givenURLs = addresses.map { $0.urls[0] }
         // There is nothing to find out if the URLs are complete and the user cannot be asked for a login.
-        if ask == nil, areWhole { return (givenURLs, nil) }
+        if ask == nil, areAllURLsComplete { return (givenURLs, nil) }
         let (initialAnswer, initialLogin) = try await firstAnswerAskingForMissingPassword()
         guard let initialAnswer else { return (givenURLs, initialLogin) }
         let (answer, login) = try await askWhileRejected(initialAnswer, typedLogin: initialLogin)
+        // Assume that the other nodes use the same scheme and port as the one that answered.
         let urls = addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }
         return (urls, login)
     }
 
-    /// Tries the configured login, or asks for one if that has no password. Returns the login if the user typed it.
+    /// Returns the first answer to the configured login. If that login has no password, the user is asked for a login,
+    /// which is tried instead and returned as `typedLogin`.
     private func firstAnswerAskingForMissingPassword() async throws -> (answer: Answer?, typedLogin: Login?) {
         do {
-            return (try await firstAnswer(nil), nil)
+            return (try await firstAnswer(login: nil), nil)
         } catch let missing as PasswordMissing {
             guard let typedLogin = await ask?(missing.user, addresses[0].name) else {
                 throw ask == nil ? missing : EndpointError.unauthorized(addresses[0].name)
             }
-            return (try await firstAnswer(typedLogin), typedLogin)
+            return (try await firstAnswer(login: typedLogin), typedLogin)
         }
     }
 
@@ -98,8 +100,9 @@ package struct Connector: Sendable {
         return (answer, login)
     }
 
-    private var areWhole: Bool { addresses.allSatisfy(\.hasScheme) }
+    private var areAllURLsComplete: Bool { addresses.allSatisfy(\.hasScheme) }
 
+    /// The outcome of one request at a URL. `error` is nil if the broker accepted the request.
     private struct Answer: Sendable {
         let url: String
         let error: EndpointError?
@@ -107,7 +110,7 @@ package struct Connector: Sendable {
         var isEncrypted: Bool { url.hasPrefix("https:") }
 
         /// Why no management API was found at the URL; nil if one has answered, even with a refusal.
-        var missReason: String? {
+        var noAnswerReason: String? {
             switch error {
             case .unreachable(_, let reason, _)?: reason.description
             case .noManagement(_, let reason)?: reason
@@ -136,23 +139,23 @@ package struct Connector: Sendable {
     /// Tries all nodes at once and returns the first answer. An answer that came only after falling back from HTTPS to
     /// plain HTTP is held back until the other nodes have been tried. Returns nil if all addresses are complete URLs
     /// and none answers.
-    private func firstAnswer(_ login: Login?) async throws -> Answer? {
+    private func firstAnswer(login: Login?) async throws -> Answer? {
         try await withThrowingTaskGroup(of: [Answer]?.self) { group in
             defer { group.cancelAll() }
             for address in addresses { group.addTask { try await attempts(at: address, login) } }
             group.addTask {
                 try await Task.sleep(for: Self.noticeDelay)
                 if ask != nil { say("waiting for \(addresses.map(\.name).joined(separator: ", ")) …") }
-                try await Task.sleep(for: areWhole ? Self.wholeURLTimeout : Self.searchTimeout)
+                try await Task.sleep(for: areAllURLsComplete ? Self.completeURLTimeout : Self.searchTimeout)
                 return nil
             }
-            var misses: [Answer] = []
+            var unansweredAttempts: [Answer] = []
             var fallback: Answer?
             for _ in addresses {
                 // A nil result comes from the timeout task above.
                 guard let answers = try await group.next() ?? nil else { break }
-                guard let lastAnswer = answers.last, lastAnswer.missReason == nil else {
-                    misses += answers
+                guard let lastAnswer = answers.last, lastAnswer.noAnswerReason == nil else {
+                    unansweredAttempts += answers
                     continue
                 }
                 // The first answer sets the scheme for all nodes. So hold back a fallback to plain HTTP, which a
@@ -161,8 +164,8 @@ package struct Connector: Sendable {
                 guard isFallbackToHTTP else { return lastAnswer }
                 fallback = fallback ?? lastAnswer
             }
-            if let fallback, !misses.contains(where: \.isCertificateError) { return fallback }
-            guard areWhole else { throw notFound(misses) }
+            if let fallback, !unansweredAttempts.contains(where: \.isCertificateError) { return fallback }
+            guard areAllURLsComplete else { throw notFound(unansweredAttempts) }
             return nil
         }
     }
@@ -173,18 +176,21 @@ package struct Connector: Sendable {
         for url in address.urls where !Task.isCancelled {
             let answer = try await attempt(url, login)
             answers.append(answer)
-            if answer.missReason == nil || answer.isCertificateError { break }
+            if answer.noAnswerReason == nil || answer.isCertificateError { break }
         }
         return answers
     }
 
-    private func notFound(_ misses: [Answer]) -> NotFound {
+    private func notFound(_ unansweredAttempts: [Answer]) -> NotFound {
         // Remove the login from each URL, because it may contain a password.
-        let attemptLines = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.missReason ?? "")" }
+        let attemptLines = unansweredAttempts.map { attempt -> String in
+            let urlWithoutLogin = attempt.url.replacing(/\/\/.*@/, with: "//")
+            return "  \(urlWithoutLogin): \(attempt.noAnswerReason ?? "")"
+        }
         var advice = [
             "Check that the broker is running. Use its management port (15672, or 15671 with TLS), not its AMQP port."
         ]
-        if misses.contains(where: \.isCertificateError) {
+        if unansweredAttempts.contains(where: \.isCertificateError) {
             advice = ["Use --cacertfile for a private CA, and --certfile and --keyfile for a client certificate."]
         } else if addresses.contains(where: \.lacksPlainHTTP) {
             advice.append("Plain HTTP sends the password unencrypted, so it is tried only with --insecure.")

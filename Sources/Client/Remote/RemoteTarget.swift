@@ -14,8 +14,9 @@ package struct RemoteTarget: Sendable {
     package struct Problem: Error, CustomStringConvertible {
         package let description: String
 
-        fileprivate static func reading<Value>(_ place: String, _ read: () throws -> Value) throws -> Value {
-            do { return try read() } catch { throw Problem(description: "\(place): \(error)") }
+        /// Runs `read`, and rethrows its error as a problem with the option or field that `settingName` names.
+        fileprivate static func reading<Value>(_ settingName: String, _ read: () throws -> Value) throws -> Value {
+            do { return try read() } catch { throw Problem(description: "\(settingName): \(error)") }
         }
     }
 
@@ -91,25 +92,26 @@ package struct RemoteTarget: Sendable {
     /// - Throws: ``Problem``, `ConfigurationError` or `PasswordMissing` if the plan is invalid or incomplete.
     package init(_ plan: Plan) throws {
         let metrics = try Problem.reading(plan.metricsName) { try MetricsAddresses(plan.metricsURLs) }
-        let places = try Self.makeEndpoints(for: plan, metrics: metrics)
-        guard let first = places.first else { throw ConfigurationError.notAnAddress }
-        endpoints = places.map(\.endpoint)
+        let nodes = try Self.makeEndpoints(for: plan, metrics: metrics)
+        guard let first = nodes.first else { throw ConfigurationError.notAnAddress }
+        endpoints = nodes.map(\.endpoint)
         context = plan.context
         vhost = plan.vhost
         tunnel = plan.tunnel
         lock = Lock(
             name: context?.name ?? first.url.host,
-            isLoopback: tunnel == nil && places.allSatisfy { plan.proxies.isThisMachine($0.url.hostName) },
+            isLoopback: tunnel == nil && nodes.allSatisfy { plan.proxies.isThisMachine($0.url.hostName) },
             locked: context?.isLocked)
         amqp = try Problem.reading(plan.amqpName) {
             try AMQPAddresses(
-                plan.amqpURLs, beside: places, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
+                plan.amqpURLs, beside: nodes, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
             )
         }
     }
 
     /// Creates an endpoint for each of the plan's URLs, and returns it with its parsed URL and its login.
     private static func makeEndpoints(for plan: Plan, metrics: MetricsAddresses) throws -> [AMQPAddresses.Management] {
+        // The context's user and password override those in the environment.
         var environment = plan.environment
         if let user = plan.context?.user { environment[Credentials.userVariable] = user }
         if let password = plan.password { environment[Credentials.passwordVariable] = password }
@@ -147,15 +149,17 @@ package struct RemoteTarget: Sendable {
         }
     }
 
+    /// Where the AMQP addresses come from: the user, or else the broker's list of listeners.
     package var origin: MessageMover.Origin { amqp.configured.isEmpty ? .listeners : .user }
 
     /// The name under which the broker's muted problems and safety copies are stored: the name of its context, or else
     /// its first address.
     package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
 
-    /// Why a command must not change the broker; nil if it may. `unlock` has the names that the user has given.
+    /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
     package func refusal(unlock: [String]) -> String? {
         if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
+        // A command never opens the lock for a period, so any time gives the same answer.
         guard lock.isClosed(at: .zero), !unlock.contains(lock.name) else { return nil }
         return "\(lock.name) is locked; add --unlock \(lock.name)"
     }
@@ -172,6 +176,7 @@ package struct RemoteTarget: Sendable {
         return try await mover.provenAddresses(in: vhost, at: endpoints[index])
     }
 
+    /// The login that the user has typed, or else the one from the URL or the environment.
     private static func credentials(_ typed: Login?, _ url: EndpointURL, _ environment: [String: String]) throws
         -> Credentials
     {
@@ -183,10 +188,12 @@ package struct RemoteTarget: Sendable {
         }
     }
 
+    /// A bearer token that is read from `source` whenever a new one is needed. If `first` is given, it is used once
+    /// before the source is read.
     private static func token(from source: PasswordSource, first: String?) -> BearerToken {
-        let first = Mutex(first)
+        let unusedToken = Mutex(first)
         return BearerToken {
-            if let token = first.withLock({ $0.take() }) { return token }
+            if let token = unusedToken.withLock({ $0.take() }) { return token }
             return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
         }
     }

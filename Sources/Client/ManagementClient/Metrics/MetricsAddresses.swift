@@ -18,6 +18,7 @@ package struct MetricsAddresses: Hashable, Sendable {
     private static let maxNodes = 64
     private static let maxURLsPerNode = 6
 
+    /// The addresses that the user configured; empty if they are taken from the listeners.
     let named: [EndpointURL]
     let isOff: Bool
 }
@@ -31,6 +32,9 @@ extension MetricsAddresses {
         named = isOff ? [] : try texts.map(Self.url)
     }
 
+    /// Parses a metrics address into a base URL, without a trailing `/metrics` or `/metrics/detailed`. Plain http
+    /// defaults to the port of the Prometheus plugin.
+    /// - Throws: If the text is not an http or https URL, or contains a login.
     private static func url(_ text: String) throws(ConfigurationError) -> EndpointURL {
         guard var parts = URLComponents(string: text), parts.user == nil, parts.password == nil else {
             throw .notAMetricsAddress
@@ -51,13 +55,15 @@ extension MetricsAddresses {
         var urls: [EndpointURL]
     }
 
-    /// The addresses to try before the broker's overview, which lists its listeners, is available.
+    /// The addresses to try before the broker's overview has arrived: the configured ones, or else the default
+    /// Prometheus port on the management API's host. Empty if metrics are switched off.
     func guesses(from management: EndpointURL) -> [EndpointURL] {
         guard named.isEmpty, !isOff else { return named }
         return [try? EndpointURL("http://\(management.host):\(Self.defaultPort)")].compactMap { $0 }
     }
 
-    /// The nodes to ask, for a broker that has sent this overview from this address.
+    /// The nodes to request metrics from: one target for each configured address, or else one for each node that has a
+    /// Prometheus listener in the overview.
     func targets(_ overview: Overview, from management: EndpointURL) -> [Target] {
         guard named.isEmpty else { return named.map { Target(node: nil, urls: [$0]) } }
         return overview.listeningNodes.prefix(Self.maxNodes).compactMap { node in
@@ -95,10 +101,11 @@ extension Listener {
     /// The hosts at which the listener may be reached, as written in a URL. These are guesses, because the listener's
     /// IP address is usually a wildcard, and the host in a node's name may resolve only inside the cluster.
     func hosts(seenFrom management: EndpointURL) -> [String] {
-        let address = ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
-        let name = node?.split(separator: "@").last.map(String.init)
+        let wildcards = ["", "0.0.0.0", "::"]
+        let boundAddress = ipAddress.flatMap { wildcards.contains($0) ? nil : $0 }
+        let hostInNodeName = node?.split(separator: "@").last.map(String.init)
         // Skip loopback addresses of a remote broker, because they would lead to this machine instead.
-        return [address, name].compactMap { $0.map(HostName.init) }
+        return [boundAddress, hostInNodeName].compactMap { $0.map(HostName.init) }
             .filter { management.hostName.isLoopback || !$0.isLoopback }.map(\.inURL)
     }
 }

@@ -55,7 +55,7 @@ struct MetricsReader {
         self.hasEscapes = hasEscapes
     }
 
-    /// Reads the next piece of the reply.
+    /// Parses the complete lines in the next piece of the reply, and keeps an unfinished last line for the next call.
     mutating func read(_ piece: UnsafeRawBufferPointer) {
         var rest = piece
         while let end = rest.firstPosition(of: "\n") {
@@ -98,9 +98,11 @@ struct MetricsReader {
         case ready, unacknowledged, total, consumers, info, delivered, acknowledged, autoAcknowledged
     }
 
+    /// Records one line of the reply. Lines of metrics that the console does not use are ignored.
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
             guard let (metric, labels) = Self.metric(rest) else { return }
+            // An overlong line may have been truncated, so it is reported as unreadable.
             guard line.count <= Self.maxLineLength else { return record(metric, nil) }
             record(metric, hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
@@ -135,6 +137,8 @@ struct MetricsReader {
         return vhosts.contains(vhost.exact)
     }
 
+    /// Identifies a queue metric from a line without its `…_detailed_queue_` prefix. Returns the metric and the text
+    /// after its opening brace; nil for a metric that is not used.
     private static func metric(_ text: Bytes) -> (Metric, labels: Bytes)? {
         if let labels = text.after("messages_ready{") { return (.ready, labels) }
         if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
@@ -150,6 +154,8 @@ struct MetricsReader {
         return text.after("info{").map { (.info, $0) }
     }
 
+    /// Stores a line's value in the entry of its queue. Nil `labels` stand for an unreadable line, which sets
+    /// `problem`.
     private mutating func record(_ metric: Metric, _ labels: Labels?) {
         guard let labels, let vhost = labels.vhost, let queue = labels.queue else {
             problem = "a line about a queue cannot be read"
@@ -165,16 +171,19 @@ struct MetricsReader {
         case .delivered, .acknowledged, .autoAcknowledged:
             let count = labels.count ?? 0
             // A delivery with automatic acknowledgement counts as both delivered and settled.
-            entries[entryIndex].delivered =
-                (entries[entryIndex].delivered ?? 0) &+ (metric == .acknowledged ? 0 : count)
-            entries[entryIndex].settled = (entries[entryIndex].settled ?? 0) &+ (metric == .delivered ? 0 : count)
+            let deliveredCount = metric == .acknowledged ? 0 : count
+            let settledCount = metric == .delivered ? 0 : count
+            entries[entryIndex].delivered = (entries[entryIndex].delivered ?? 0) &+ deliveredCount
+            entries[entryIndex].settled = (entries[entryIndex].settled ?? 0) &+ settledCount
         case .info:
             entries[entryIndex].type = labels.type.map(Self.type)
             if let membership = labels.membership, !membership.equals("leader") { followerIndices.append(entryIndex) }
         }
     }
 
-    /// The index of a queue in `entries`, where it is added if it is new; nil if the queue is skipped.
+    /// The index of a queue in `entries`, where it is added if it is new; nil if its vhost is not allowed or there is
+    /// no room. To avoid a lookup for each line, this first tries the vhost of the last line and the queue at
+    /// `expectedIndex`.
     private mutating func findOrAddEntry(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
@@ -208,7 +217,7 @@ struct MetricsReader {
         return index
     }
 
-    /// The type as the management API names it. Prometheus names the Erlang module.
+    /// Converts the Erlang module name that the metrics give as a queue's type, such as `rabbit_quorum_queue`.
     private static func type(_ module: Value) -> QueueType {
         if module.equals("rabbit_classic_queue") { return .classic }
         if module.equals("rabbit_quorum_queue") { return .quorum }
@@ -221,6 +230,7 @@ private struct Value {
     let bytes: UnsafeRawBufferPointer
     var hasEscapes = false
 
+    /// The value with its escape sequences (`\n`, `\"` and `\\`) resolved.
     var text: String {
         guard hasEscapes else { return String(decoding: bytes, as: UTF8.self) }
         var plain: [UInt8] = []
@@ -238,6 +248,7 @@ private struct Value {
         return String(decoding: plain, as: UTF8.self)
     }
 
+    /// Compares byte for byte. It creates no string unless the value has escapes.
     func equals(_ other: String) -> Bool {
         if hasEscapes { return text.exact == other.exact }
         var other = other
@@ -254,7 +265,7 @@ private struct Labels {
     /// The value if the line is about the Raft system of quorum queues; nil for others, such as the metadata store's.
     var countOfQuorumQueues: Int? { raftSystem?.equals("quorum_queues") == true ? count : nil }
 
-    /// Reads `name="value",…} number`; nil for anything else.
+    /// Parses the part of a line after its opening brace, `name="value",…} number`; nil if it has another form.
     init?(_ text: UnsafeRawBufferPointer) {
         var rest = text
         while rest.first != UInt8(ascii: "}") {
@@ -281,7 +292,8 @@ private struct Labels {
         count = Self.count(rest.from(1))
     }
 
-    /// Reads `vhost="…",queue="…"} number` of RabbitMQ 3.10, without escapes.
+    /// Parses `vhost="…",queue="…"} number` from RabbitMQ 3.10. Names are not escaped and may contain quotation marks,
+    /// so the vhost ends at the first `",queue="` and the queue at the last `"} `.
     init?(vhostFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\",queue=\""
         guard let rest = text.after("vhost=\""), let closingQuote = rest.lastPosition(of: "\"} "),
@@ -291,10 +303,12 @@ private struct Labels {
         else { return nil }
         vhost = Value(bytes: rest.before(separatorStart))
         queue = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
-        count = Self.count(rest.from(closingQuote + 2))
+        let afterClosingBrace = closingQuote + 2
+        count = Self.count(rest.from(afterClosingBrace))
     }
 
-    /// Reads `queue="…", vhost="…"} number` of LavinMQ 2.9, without escapes.
+    /// Parses `queue="…", vhost="…"} number` from LavinMQ 2.9. Names are not escaped and may contain quotation marks,
+    /// so the queue ends at the last `", vhost="` and the vhost at the last `"} `.
     init?(queueFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\", vhost=\""
         guard let rest = text.after("queue=\""), let closingQuote = rest.lastPosition(of: "\"} "),
@@ -302,7 +316,8 @@ private struct Labels {
         else { return nil }
         queue = Value(bytes: rest.before(separatorStart))
         vhost = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
-        count = Self.count(rest.from(closingQuote + 2))
+        let afterClosingBrace = closingQuote + 2
+        count = Self.count(rest.from(afterClosingBrace))
     }
 
     /// Reads a label's value up to its closing quotation mark. Returns nil for an unknown escape sequence, which shows
@@ -314,6 +329,7 @@ private struct Labels {
         while index < text.count, text[index] != UInt8(ascii: "\"") {
             if text[index] == UInt8(ascii: "\\") {
                 index += 1
+                // A backslash may be followed only by another backslash, a quotation mark or the letter n.
                 guard index < text.count, #"\"n"#.utf8.contains(text[index]) else { return nil }
             }
             index += 1
@@ -321,7 +337,8 @@ private struct Labels {
         return index < text.count ? Value(bytes: text.before(index), hasEscapes: true) : nil
     }
 
-    /// Reads a space and a number. A time stamp may follow.
+    /// Parses the number after the space that follows the labels, and ignores a timestamp after it. Returns nil unless
+    /// it is a whole number in the range of a count.
     private static func count(_ text: UnsafeRawBufferPointer) -> Int? {
         guard let rest = text.after(" ") else { return nil }
         let word = String(decoding: rest.before(rest.firstPosition(of: " ") ?? rest.count), as: UTF8.self)

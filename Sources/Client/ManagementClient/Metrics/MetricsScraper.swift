@@ -30,8 +30,11 @@ final class MetricsScraper: Sendable {
     private static let limits = RemoteLimits(
         connectTimeout: .seconds(2), requestTimeout: .seconds(15), maxReplySize: 1 << 30)
 
+    /// What the last request to a target has left for the next one.
     private enum Link {
+        /// The target answered on this transport, so it is used again.
         case open(HTTPTransport)
+        /// The target failed slowly, so it is skipped for ``retryWait``.
         case silent(Failure, since: ContinuousClock.Instant)
     }
 
@@ -55,7 +58,7 @@ final class MetricsScraper: Sendable {
         self.proxies = proxies
     }
 
-    /// Closes the connections to all nodes but these.
+    /// Closes and forgets the links to all targets except these.
     func close(except targets: [MetricsAddresses.Target] = []) {
         links.withLock { links in
             // order-free: each link is closed by itself.
@@ -92,11 +95,12 @@ final class MetricsScraper: Sendable {
             }
         }
         guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
+        // A user who cannot see the listeners knows no nodes, so the failed addresses are reported instead.
         return QueueCounts(readings, missing: nodes.isEmpty ? missing : missingNodes(of: nodes, readings, missing))
     }
 
-    /// Reads the metrics of the given nodes. An address that the user configured is also queried, unless an earlier
-    /// reply showed that it belongs to some other node.
+    /// Reads the metrics of the given nodes, and leaves out those that fail. A configured address may belong to any
+    /// node, so it is queried too, unless an earlier reply showed that it belongs to a node that is not in `nodes`.
     func readings(
         _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
     ) async -> [NodeMetrics] {
@@ -158,6 +162,9 @@ final class MetricsScraper: Sendable {
         }
     }
 
+    /// Reads one target's metrics from the address that worked last time, or else from the first of its URLs at which
+    /// the right node answers. If the target names no node, any of `nodes` may answer. A target that recently failed
+    /// slowly is not asked, and its last failure is returned.
     private func scrape(
         _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
     ) async -> Result<NodeMetrics, Failure> {
@@ -173,7 +180,8 @@ final class MetricsScraper: Sendable {
             do throws(Failure) {
                 let transport = try candidate.get()
                 let reading = try await Self.read(transport, with: reader, only: vhost)
-                try Self.check(reading, from: transport, isOfOneOf: target.node.map { [$0] } ?? nodes)
+                let expectedNodes = target.node.map { [$0] } ?? nodes
+                try Self.check(reading, from: transport, isFromOneOf: expectedNodes)
                 links.withLock { $0[target] = .open(transport) }
                 nodesByTarget.withLock { $0[target] = reading.node }
                 return .success(reading)
@@ -187,9 +195,11 @@ final class MetricsScraper: Sendable {
         return .failure(failure)
     }
 
-    /// Throws if the reading is from an unexpected node. A load balancer, a tunnel or a guessed host may lead to
-    /// another node, or to another broker.
-    private static func check(_ reading: NodeMetrics, from transport: HTTPTransport, isOfOneOf expectedNodes: [String])
+    /// Throws if the reading is from an unexpected node, which happens if a load balancer, a tunnel or a guessed host
+    /// leads to another node or broker. An empty `expectedNodes` accepts any node.
+    private static func check(
+        _ reading: NodeMetrics, from transport: HTTPTransport, isFromOneOf expectedNodes: [String]
+    )
         throws(Failure)
     {
         guard expectedNodes.isEmpty || expectedNodes.contains(where: { $0 == reading.node }) else {
@@ -197,7 +207,8 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// The metrics use the same proxy as the management API, even if their scheme is different.
+    /// Creates a transport to a metrics address. The proxy is chosen by the scheme of the management API, even if the
+    /// metrics use the other scheme. Fails if that proxy is misconfigured.
     private func transport(to url: EndpointURL) -> Result<HTTPTransport, Failure> {
         do {
             let proxy = try proxies.proxy(for: url.hostName, isEncrypted: management.isEncrypted)
@@ -208,7 +219,10 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// Reads the counts from one address. `node` is the node to assume if the reply names none.
+    /// Requests the metrics from one address, and parses them with `reader` as they arrive. `vhost` limits the reply to
+    /// one vhost. `node` is the node to assume if the reply names none.
+    ///
+    /// - Throws: If the request fails, or the reply cannot be used.
     static func read(
         _ transport: HTTPTransport, with reader: MetricsReader, only vhost: String?, node: String? = nil
     ) async throws(Failure) -> NodeMetrics {
@@ -246,7 +260,7 @@ final class MetricsScraper: Sendable {
 }
 
 extension QueueCounts {
-    /// Joins the answers of the nodes.
+    /// Combines the readings of all nodes into one entry for each queue. `missing` lists the nodes that gave none.
     init(_ readings: [MetricsScraper.NodeMetrics], missing: [Missing] = []) {
         var entries = readings.first?.entries ?? []
         if readings.count > 1 {
