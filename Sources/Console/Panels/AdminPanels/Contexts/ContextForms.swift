@@ -14,7 +14,8 @@ extension Action {
 }
 
 extension Form {
-    /// Asks for a new context, and saves it.
+    /// The form that asks for a new context and saves it. Its name must differ from those of `existingContexts`.
+    /// `filled` holds the user's earlier entries, if the form is shown again after a failure.
     package static func context(beside existingContexts: [ContextLabel], filled: [Field]? = nil, at now: Duration)
         -> Form
     {
@@ -36,6 +37,7 @@ extension Form {
         return form
     }
 
+    /// Validates the fields, and builds the request that saves the new context.
     private static func saveRequest(_ fields: [Field], beside existingContexts: [ContextLabel]) throws(Problem)
         -> SaveContext
     {
@@ -59,10 +61,13 @@ extension Form {
         do throws(FileError) {
             return SaveContext(context: context, label: ContextLabel(try context.checked()), fields: fields)
         } catch {
+            // Show an error in the `contexts` section itself at the name, and any other error at the address.
             throw Problem(error.field == "contexts" ? .name : .address, error.reason)
         }
     }
 
+    /// Parses addresses, separated by spaces or commas, into management URLs. `isPlain` says whether the user has
+    /// allowed plain HTTP, which is then preferred. Otherwise each address becomes its likeliest URL.
     private static func urls(in text: String, isPlain: Bool) throws(Problem) -> [String] {
         if text.contains("@") { throw Problem(.address, "leave the login out; type the user in the next field") }
         var urls: [String] = []
@@ -90,6 +95,7 @@ private struct SaveContext: PanelRequest {
     static func == (left: Self, right: Self) -> Bool { left.context == right.context }
     func hash(into hasher: inout Hasher) { hasher.combine(context) }
 
+    /// Writes the context to config.yaml in a task of its own, and reports the outcome to the console.
     func send(_ services: BrokerServices) {
         Task {
             do throws(FileError) {
@@ -101,6 +107,7 @@ private struct SaveContext: PanelRequest {
         }
     }
 
+    /// Adds the context to the console, selects its row once it is listed, and tells the user where it was saved.
     private func effectsAfterSaving(in path: String, _ state: any PanelContext) -> [PanelEffect] {
         let text = "Saved \(label.name) as \(label.address) in \(path); \(state.keyName(of: .open)) opens it"
         return [
@@ -109,11 +116,11 @@ private struct SaveContext: PanelRequest {
         ]
     }
 
+    /// Reports the error, and reopens the filled-in form unless the user has moved on to another dialog or panel.
     private func effectsAfterFailure(_ error: FileError, _ state: any PanelContext) -> [PanelEffect] {
         let form = Form.context(beside: state.broker.contexts, filled: fields, at: state.now).refused(
             "\(error)", at: state.now)
         let canReopenForm = state.dialog == nil && state.panel == .contexts
         return [.refuse("\(context.name) was not saved: \(error)")] + (canReopenForm ? [.form(form)] : [])
     }
-
 }

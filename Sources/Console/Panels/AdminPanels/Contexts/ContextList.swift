@@ -20,7 +20,8 @@ package struct ContextList: Sendable {
 
     /// Adds lines for the contexts that have none. Polling then restarts for all of them.
     package mutating func extend(to broker: BrokerSettings) {
-        lines = ContextList(broker).lines.map { line in lines.first { $0.label == line.label } ?? line }
+        let freshLines = ContextList(broker).lines
+        lines = freshLines.map { freshLine in lines.first { $0.label == freshLine.label } ?? freshLine }
         polledSince = nil
     }
 
@@ -46,6 +47,7 @@ package struct ContextList: Sendable {
     }
 }
 
+/// One context in the list of contexts, with the results of polling its broker.
 package struct ContextLine: Sendable {
     /// Figures that are older than this have missed two refreshes.
     fileprivate static let maxAge = BrokerSummaryReader.interval * 2 + .seconds(1)
@@ -111,6 +113,7 @@ package struct ContextLine: Sendable {
     /// Its health according to the last attempt.
     var health: Health {
         switch error {
+        // No request was sent, because the tunnel could not be opened or the login could not be read.
         case .notBegun(let what, _)?: return what == EndpointError.tunnel ? .noTunnel : .noLogin
         case .unauthorized?, .forbidden?: return .refused
         case _?: return .unreachable
@@ -124,12 +127,9 @@ package struct ContextLine: Sendable {
 
     /// The failure of the last attempt, if any, and the problems of its nodes according to the last figures.
     package var problems: [Verdict.Line] {
-        Verdict(
-            ProblemLog(
-                nodes: summary?.nodes ?? [], contactFailure: error?.contextWords,
-                at: (answeredAt ?? .zero) / .seconds(1)
-            )
-        ).alarms
+        let answeredAtSeconds: Double = (answeredAt ?? .zero) / .seconds(1)
+        let log = ProblemLog(nodes: summary?.nodes ?? [], contactFailure: error?.contextWords, at: answeredAtSeconds)
+        return Verdict(log).alarms
     }
 }
 
@@ -139,7 +139,8 @@ extension PanelContext {
         line.error != nil || now - (line.sampledAt ?? now) > ContextLine.maxAge
     }
 
-    /// The current health of a line. A broker that was healthy counts as slow once it has missed two refreshes.
+    /// The current health of a context. Unless it is already critical, a broker counts as slow once it has missed two
+    /// refreshes. Only the time since polling started counts.
     func health(of line: ContextLine) -> ContextLine.Health {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
         let waitingSince = max(since, line.sampledAt ?? since)

@@ -7,9 +7,10 @@ extension PanelEffect {
     /// The effect that stores the result of polling a context, and refreshes the list of contexts.
     package static func storeSummary(of context: String, _ result: Result<BrokerSummary, EndpointError>) -> PanelEffect
     {
-        ContextsPanel.update { own, state in
-            own.contextList = state.contextList
-            own.contextList?.receive(result, of: context, at: state.now)
+        ContextsPanel.update { panel, state in
+            // The panel may have no list yet, in which case `state.contextList` creates one.
+            panel.contextList = state.contextList
+            panel.contextList?.receive(result, of: context, at: state.now)
             return [.reload(.contexts)]
         }
     }
@@ -29,6 +30,7 @@ private final class ContextPoller: Worker {
 
     init(_ context: BrokerServices) { services = context }
 
+    /// Stops all polling, and starts it afresh for the contexts in `names`.
     func poll(_ names: [String]) {
         tasks.withLock { tasks in
             for task in tasks.values { task.cancel() }
@@ -41,6 +43,7 @@ private final class ContextPoller: Worker {
         }
     }
 
+    /// Restarts the polling of the same contexts, so that their brokers are asked at once.
     func refresh() { poll(tasks.withLock { Array($0.keys) }) }
     func close() { poll([]) }
 }

@@ -70,6 +70,7 @@ enum ContextRows {
             role: line.health.role == .critical ? .critical : .dim)
     }
 
+    /// Updates the health and the age of a row just before it is drawn, because they change with time.
     static func refresh(_ row: inout ObjectRow, _ state: any PanelContext) {
         guard let line = (row.item as? ContextRow)?.line else { return }
         row.item = ContextRow(
@@ -77,12 +78,13 @@ enum ContextRows {
             isOld: state.isOld(line))
     }
 
+    /// The cell of the ALARM column: "-" for none, the kind of the only alarm, or the number of kinds.
     private static func alarmText(_ alarms: [String]) -> String {
         guard let first = alarms.first else { return "-" }
         return alarms.count == 1 ? first : "\(alarms.count) kinds"
     }
 
-    /// What the selected row means.
+    /// Explains the health of the selected context, or how to add a context if none is configured.
     static func words(_ state: any PanelContext) -> RowDescription? {
         guard state.broker.contexts.contains(where: \.isConfigured) else {
             return RowDescription(
@@ -91,16 +93,17 @@ enum ContextRows {
         }
         guard let line = state.list.selection.flatMap({ state.contextList[$0] }) else { return nil }
         let health = state.health(of: line)
-        let enter = line.isCurrent ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
+        let switchHint = line.isCurrent ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
+        let canAskForPassword = line.error.map(line.label.asksForLogin) == true && !line.isCurrent
         let text =
             switch health {
-            case .ok: "no node is down, no alarm; its queues are not checked here. \(enter)"
-            case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(enter)"
+            case .ok: "no node is down, no alarm; its queues are not checked here. \(switchHint)"
+            case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(switchHint)"
             case .waiting: "waiting for its login and its first answer."
             case .slow: "its figures are out of date. A slow broker is polled less often."
             case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
             case .unreachable: line.error?.contextWords ?? ""
-            case _ where line.error.map(line.label.asksForLogin) == true && !line.isCurrent:
+            case _ where canAskForPassword:
                 "it needs a login. \(state.keyName(of: .open)) asks for the password."
             case .noLogin, .noTunnel, .refused:
                 "\(line.error?.contextWords ?? ""). \(state.keyName(of: .refresh)) tries again."

@@ -44,9 +44,9 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
     private static func nodeLine(_ node: NodeInfo, in line: ContextLine) -> ObjectDetail.Line {
         let isHealthy = !line.problems.contains { $0.problem.subject.name == node.name }
         let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
-        let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
+        let status = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
         let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
-        return .row("\(node.name)  \(state)\(alarms)", isHealthy ? .text : .critical, nil)
+        return .row("\(node.name)  \(status)\(alarms)", isHealthy ? .text : .critical, nil)
     }
 
     /// Charts that compare the brokers on one scale, with the selected broker first.
@@ -54,37 +54,46 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         let linesWithData = state.contextList.lines.filter { !$0.points.isEmpty }
         let selectedLines = linesWithData.filter { $0.label.name == ref.id.name }
         let otherLines = linesWithData.filter { $0.label.name != ref.id.name }
-        let lines = (selectedLines + otherLines).prefix(state.panelSize.columns / chartWidth)
+        let maxBrokers = state.panelSize.columns / columnsPerBroker
+        let lines = (selectedLines + otherLines).prefix(maxBrokers)
         return RelatedObjects(charts: [
             TimeChart(
                 "Published",
-                zip(lines, ThemeRole.series).map { .init($0.label.name, $1, $0.points, at: \.time, \.publish) }),
+                zip(lines, ThemeRole.series).map { line, role in
+                    .init(line.label.name, role, line.points, at: \.time, \.publish)
+                }),
             TimeChart(
                 "Ready",
-                zip(lines, ThemeRole.series).map { .init($0.label.name, $1, $0.points, at: \.time, \.ready, .count) }),
+                zip(lines, ThemeRole.series).map { line, role in
+                    .init(line.label.name, role, line.points, at: \.time, \.ready, .count)
+                }),
         ])
     }
 
-    private static let chartWidth = 32
+    /// The charts compare one broker for every so many columns of the panel's width.
+    private static let columnsPerBroker = 32
 
+    /// Makes the open action switch to the selected context. Returns nil to let any other action run as usual.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .open, let ref = state.list.target else { return nil }
         return [.switchContext(ref.id.name)]
     }
 
-    /// Polls the contexts only while the panel is on the screen and refreshing is not paused.
+    /// Starts or stops polling the contexts, so that they are polled only while the panel is on the screen and
+    /// refreshing is not paused. A request with no names stops the polling.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let isActive = state.panel == .contexts && !state.liveMonitor.isPaused
         let names = isActive ? state.broker.contexts.map(\.name) : []
         let shouldPoll = !names.isEmpty
         let isPolling = contextList?.polledSince != nil
         guard shouldPoll != isPolling else { return [] }
+        // `state.contextList` is the stored list, or a new one if polling starts for the first time.
         contextList = state.contextList
         contextList?.polledSince = shouldPoll ? state.now : nil
         return [.request(PollContexts(names: names))]
     }
 
-    /// Adds lines for new contexts.
+    /// Adds a line for each context in `broker` that is not listed yet.
     package mutating func extend(to broker: BrokerSettings) { contextList?.extend(to: broker) }
 }
 

@@ -49,14 +49,14 @@ extension Precondition {
 
 extension DefinitionsPanel {
     /// The effects that show the result of a comparison in the panel's list.
-    fileprivate static func list(_ comparison: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
+    fileprivate static func show(_ comparison: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
         [change { $0.comparison = Sample(value: comparison, sampledAt: now) }, .reset(.definitions)]
     }
 }
 
 extension Mutation {
-    /// Writes the definitions of the broker, or of one vhost, to a new file. The file holds password hashes, so this is
-    /// logged.
+    /// Writes the definitions of the broker, or of one vhost, to a new file. It changes nothing on the broker, but is a
+    /// mutation so that it appears in the action log: the file holds password hashes.
     static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
         Mutation(
             words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
@@ -75,8 +75,14 @@ extension Mutation {
             })
     }
 
-    /// Compares the broker's definitions with those that `read` returns. `name` identifies that source to the user, so
-    /// it must not contain a password.
+    /// Compares the broker's definitions with those that `read` returns, and shows the differences in the panel.
+    ///
+    /// - Parameters:
+    ///   - name: Identifies the source to the user, so it must not contain a password.
+    ///   - vhost: The only vhost to compare; nil for the whole broker.
+    ///   - takesPasswords: Whether an import would give existing users the source's passwords.
+    ///   - stripsMirroring: Whether to drop the `ha-*` keys from the source before comparing.
+    ///   - read: Reads the source, which is a file or another broker.
     static func compare(
         with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
         read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
@@ -93,11 +99,10 @@ extension Mutation {
             },
             onlyReads: true,
             didEnd: { state, result in
-
                 guard case .success(.compared(let comparison)) = result else { return [] }
-                let key = comparison.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
-                return DefinitionsPanel.list(comparison, at: state.now) + [
-                    .status(StatusMessage(outcome: .accepted, text: "Compared; nothing was sent\(key)."))
+                let importHint = comparison.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
+                return DefinitionsPanel.show(comparison, at: state.now) + [
+                    .status(StatusMessage(outcome: .accepted, text: "Compared; nothing was sent\(importHint)."))
                 ]
             })
     }
@@ -125,14 +130,15 @@ extension Mutation {
                 try await currentComparison.send(to: context.endpoint)
                 // If the import has changed the console's own login, do not compare again. The broker may reject that
                 // request, which would make a successful import look like a failure.
-                return currentComparison.loginWarning == nil
-                    ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
+                guard currentComparison.loginWarning == nil else { return .accepted }
+                return .compared(try await request.afterImport.compare(with: context.endpoint))
             },
             didEnd: { state, result in
                 effectsAfterImport(result, sentCount: differencesToSend.count, state)
             })
     }
 
+    /// Reports the result of an import, and replaces or clears the comparison that the import has made obsolete.
     private static func effectsAfterImport(
         _ result: Result<MutationResult, EndpointError>, sentCount: Int, _ state: any PanelContext
     ) -> [PanelEffect] {
@@ -141,12 +147,13 @@ extension Mutation {
             let countText = sentCount.counting("definition")
             let text =
                 "import: \(countText) sent; compared again: \(newComparison.summary)"
-            return DefinitionsPanel.list(newComparison, at: state.now) + [
+            return DefinitionsPanel.show(newComparison, at: state.now) + [
                 .status(StatusMessage(outcome: newComparison.sentCount == 0 ? .accepted : .failed, text: text))
             ]
         case .failure(.notBegun): return []
         case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
         case .success:
+            // The import changed the console's own login, so there is no new comparison to show.
             return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
         }
     }
@@ -154,19 +161,21 @@ extension Mutation {
 
 extension DefinitionsComparison {
 
-    /// What an import does, for its confirmation.
+    /// What an import does, for its confirmation. `isFiltered` says whether a filter hides some of the differences.
     fileprivate func sentences(isFiltered: Bool) -> [String] {
-        func kinds(_ verdict: Difference.Verdict, _ verb: String) -> String? {
-            let counts = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
-                .sorted { $0.key.rawValue < $1.key.rawValue }.map { "\($0.key.noun) \($0.value.count.grouped)" }
+        // A sentence such as "Added: queue 3, exchange 1."; nil if no difference has this verdict.
+        func countsByKind(_ verdict: Difference.Verdict, _ verb: String) -> String? {
+            let byKind = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
+            let counts = byKind.sorted { $0.key.rawValue < $1.key.rawValue }
+                .map { "\($0.key.noun) \($0.value.count.grouped)" }
             return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
         }
         let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
         return [
             loginWarning,
             isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
-            kinds(.added, "Added"),
-            kinds(.changed, "Replaced"),
+            countsByKind(.added, "Added"),
+            countsByKind(.changed, "Replaced"),
             "No definition is deleted."
                 + (blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."),
             addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
@@ -185,7 +194,7 @@ extension Form {
             at: state.now
         ) { fields throws(Problem) in
             try checkFile(in: fields)
-            return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].filled)
+            return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].nonEmptyText)
         }
     }
 
@@ -199,7 +208,7 @@ extension Form {
             try checkFile(in: fields)
             let path = fields[.file].text
             return .compare(
-                with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
+                with: path, vhost: fields[.vhost].nonEmptyText, takesPasswords: fields[.passwords].isOn,
                 stripsMirroring: fields[.stripMirroring].isOn
             ) {
                 _ throws(EndpointError) in try .read(file: path)
@@ -221,7 +230,8 @@ extension Form {
         ) { fields throws(Problem) in
             let other = try otherBroker(from: fields)
             return .compare(
-                with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
+                with: other.name.hidingPasswords, vhost: fields[.vhost].nonEmptyText,
+                takesPasswords: fields[.passwords].isOn,
                 stripsMirroring: fields[.stripMirroring].isOn
             ) {
                 context throws(EndpointError) in
@@ -233,9 +243,12 @@ extension Form {
         }
     }
 
+    /// The broker that the form names: a context, or a URL with an optional login.
+    ///
+    /// - Throws: A problem if the name is missing or contains a login, or if the login does not fit the name.
     private static func otherBroker(from fields: [Field]) throws(Problem) -> OtherBroker {
         let other = OtherBroker(
-            name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
+            name: fields[.broker].text, user: fields[.user].nonEmptyText, password: fields[.password].nonEmptyText)
         if other.name.isEmpty { throw Problem(.broker, "a context or a URL is required") }
         if other.name.contains("@") {
             throw Problem(.broker, "put the user and the password into their own fields")
@@ -257,6 +270,5 @@ extension Form {
 }
 
 extension Form.Field {
-    /// Its text; nil if it is empty.
-    fileprivate var filled: String? { text.isEmpty ? nil : text }
+    fileprivate var nonEmptyText: String? { text.isEmpty ? nil : text }
 }

@@ -46,6 +46,7 @@ package struct DefinitionsPanel: ListPanel {
         var detail = ObjectDetail(lines: [.row(difference.consequence, difference.role, nil)])
         detail.needsWholeWidth = true
         if !ref.id.vhost.isEmpty { detail.add("vhost", ref.id.vhost) }
+        // A section of fields for this broker, and another for the source of the comparison.
         let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
         for (title, side) in sides {
             let existsOnThisSide = difference.fields.contains { difference.isInBoth || $0[keyPath: side] != nil }
@@ -61,6 +62,7 @@ package struct DefinitionsPanel: ListPanel {
         let comparison = state[Self.self].comparison.value
         if let comparison, !comparison.isEqual {
             ObjectListView.draw(state, &canvas)
+            // The headline goes in the list's lower border, so it is left out while a difference is open.
             guard state.list.opened == nil else { return }
             let box = state.listLayout.box
             let headline = TextWidth.cutMiddle(comparison.headline, box.columns - 6)
@@ -72,22 +74,25 @@ package struct DefinitionsPanel: ListPanel {
         }
     }
 
+    /// Draws the help paragraphs from the top, as far as they fit. A paragraph's text is indented past its key.
     private static func drawHelp(
         _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
-        let body = 0..<canvas.size.rows
-        var row = body.lowerBound
+        let height = canvas.size.rows
+        var row = 0
         for (key, text, role) in helpParagraphs(comparison, state) {
-            let column = key.isEmpty ? 0 : 3 + TextWidth.of(key)
-            if row < body.upperBound { canvas.put(key, .key, column: 1, row: row) }
-            let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
-            for line in lines where row < body.upperBound {
-                canvas.put(line, role, column: column, row: row)
+            let textColumn = key.isEmpty ? 0 : 3 + TextWidth.of(key)
+            if row < height { canvas.put(key, .key, column: 1, row: row) }
+            let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - textColumn)
+            for line in lines where row < height {
+                canvas.put(line, role, column: textColumn, row: row)
                 row += 1
             }
         }
     }
 
+    /// The help text: the result of the comparison or an introduction, then the actions with their keys. `key` is empty
+    /// for a plain paragraph, and an empty `text` is a blank line.
     private static func helpParagraphs(_ comparison: DefinitionsComparison?, _ state: any PanelContext) -> [(
         key: String, text: String, role: ThemeRole
     )] {
@@ -127,7 +132,8 @@ extension Difference {
 
 extension DefinitionsComparison {
     fileprivate var headline: String {
-        "\(request.vhost.map { "Vhost \($0) against" } ?? "Against") \(request.source.name): \(summary)"
+        let opening = request.vhost.map { "Vhost \($0) against" } ?? "Against"
+        return "\(opening) \(request.source.name): \(summary)"
     }
 }
 

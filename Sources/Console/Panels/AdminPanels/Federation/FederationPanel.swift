@@ -69,7 +69,7 @@ extension Action {
 extension Mutation {
     /// Restarts a federation link on the node that runs it at that moment.
     package static func restartLink(_ id: ObjectID) -> Mutation {
-        @Sendable func read(_ endpoint: any Inspecting) async throws(EndpointError) -> FederationLink {
+        @Sendable func readLink(_ endpoint: any Inspecting) async throws(EndpointError) -> FederationLink {
             let links = try await endpoint.forwarding().federationLinks().distinct
             if let link = links.first(where: { $0.ref.id == id }) { return link }
             throw .notFound("the link of \(id.name) in vhost '\(id.vhost)'")
@@ -78,7 +78,7 @@ extension Mutation {
             words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
             target: id, changes: [.restartLink(id)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let link = try await read(endpoint)
+                let link = try await readLink(endpoint)
                 return BlastRadius { age in
                     [
                         "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle)."
@@ -86,7 +86,7 @@ extension Mutation {
                 }
             },
             perform: { context throws(EndpointError) in
-                try await context.endpoint(as: (any Forwarding).self).restart(read(context.endpoint))
+                try await context.endpoint(as: (any Forwarding).self).restart(readLink(context.endpoint))
                 return .accepted
             })
     }

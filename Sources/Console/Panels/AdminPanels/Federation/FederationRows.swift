@@ -29,13 +29,13 @@ enum FederationRows {
 
     static func row(_ link: FederationLink, showsVhost: Bool) -> Row<FederationLink> {
         Row(
-            link.ref, link, showsVhost: showsVhost, words: "\(link.ref.name): \(link.words)",
+            link.ref, link, showsVhost: showsVhost, words: "\(link.ref.name): \(link.stateDescription)",
             role: link.role == .text ? .dim : link.role)
     }
 }
 
 extension FederationLink {
-    /// The upstream's broker, as text for the user.
+    /// The address of the upstream's broker for display, or the upstream's name if the address is unknown.
     var upstreamTitle: String { uri.map(brokerTitle) ?? "upstream \(upstream)" }
 
     fileprivate var published: Measured? { channel?.messageStats?.publish }
@@ -48,8 +48,8 @@ extension FederationLink {
         }
     }
 
-    /// Its state in words.
-    fileprivate var words: String {
+    /// What the link is doing, worded to follow its name and a colon.
+    fileprivate var stateDescription: String {
         switch status {
         case "running" where type == "queue": "takes messages from \(upstreamTitle) while consumers here wait for them."
         case "running": "gets the messages from \(upstreamTitle) that its bindings match."
@@ -64,15 +64,17 @@ extension ObjectDetail {
     init(_ link: FederationLink) {
         self.init()
         let id = ObjectID(vhost: link.vhost, name: link.resource)
-        let local: ObjectRef = link.type == "queue" ? .queue(id) : .exchange(id)
-        for case let ref? in [local, link.channel.map { .channel($0.name) }] {
+        let destination: ObjectRef = link.type == "queue" ? .queue(id) : .exchange(id)
+        let channel: ObjectRef? = link.channel.map { .channel($0.name) }
+        for case let ref? in [destination, channel] {
             lines.append(.row("\(ref.noun) \(ref.name)", .text, Link(opens: ref)))
         }
         head("LINK")
         add("state", link.status, link.role)
-        if link.role != .text { add(paragraph: link.words.capitalizedFirst, link.role) }
+        let isRunning = link.status == "running"
+        if !isRunning { add(paragraph: link.stateDescription.capitalizedFirst, link.role) }
         // LavinMQ keeps the last error after the link has recovered.
-        if link.role == .text, let error = link.error { add(paragraph: "Last error: \(error)", .dim) }
+        if isRunning, let error = link.error { add(paragraph: "Last error: \(error)", .dim) }
         add("since", link.since)
         add("node", link.node)
         add("vhost", link.vhost)

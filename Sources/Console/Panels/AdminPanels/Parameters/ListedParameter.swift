@@ -19,7 +19,8 @@ struct ListedParameter: Hashable, Sendable, Encodable {
     /// The reference includes the component, because a shovel and an upstream may have the same name.
     package var ref: ObjectRef { ObjectRef(.parameters, id, noun: "\(component) parameter") }
 
-    /// The same parameter with its passwords hidden, for display.
+    /// The same parameter with its passwords hidden, for display. If the name of a global parameter suggests a secret,
+    /// its whole value is hidden.
     var hidingPasswords: ListedParameter {
         let isSecretGlobal = vhost == nil && JSONValue.isSecret(name)
         var copy = self
@@ -27,12 +28,14 @@ struct ListedParameter: Hashable, Sendable, Encodable {
         return copy
     }
 
-    /// Reads the global parameters and those of a vhost, or of all, with their passwords.
+    /// Reads the global parameters and the runtime parameters of `vhost`, or of all vhosts if it is nil. Passwords are
+    /// not hidden.
     static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> [ListedParameter] {
         let endpoint = try endpoint.configuring
         let globals = try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters
+        let runtimeParameters = try await endpoint.runtimeParameters(vhost: vhost)
         return globals.map { ListedParameter(component: global, name: $0.name, value: $0.value) }
-            + (try await endpoint.runtimeParameters(vhost: vhost)).map {
+            + runtimeParameters.map {
                 ListedParameter(vhost: $0.vhost, component: $0.component, name: $0.name, value: $0.value)
             }
     }
@@ -53,10 +56,14 @@ extension JSONValue {
         if self == shown { return stored }
         switch (self, shown, stored) {
         case (.object(let fields), .object(let shown)?, .object(let stored)?):
-            let restored = fields.keys.sorted().compactMap { name in
-                fields[name]?.restoringPasswords(shown: shown[name], stored: stored[name]).map { (name, $0) }
+            var restored: [String: JSONValue] = [:]
+            for name in fields.keys.sorted() {
+                guard let field = fields[name]?.restoringPasswords(shown: shown[name], stored: stored[name]) else {
+                    return nil
+                }
+                restored.updateValue(field, forKey: name)
             }
-            return restored.count == fields.count ? .object(Dictionary(uniqueKeysWithValues: restored)) : nil
+            return .object(restored)
         case (.array(let values), .array(let shown)?, .array(let stored)?) where shown.count == stored.count:
             let restored = values.compactMap { value in
                 // An element is matched by its value, because the user may have reordered the array.
@@ -69,20 +76,14 @@ extension JSONValue {
         }
     }
 
-    /// The value with a password in place of every hidden one.
+    /// The value with `password` in place of every hidden password (`***`), whether that is a whole string or a part of
+    /// a URI.
     func filling(password: String) -> JSONValue {
         switch self {
         case .string(.hiddenPassword): return .string(password)
         case .string(let text):
-            // Percent-encode the password for use in a URI, except for the unreserved characters (RFC 3986 §2.3).
-            let escaped = password.utf8.map { byte in
-                let character = Character(Unicode.Scalar(byte))
-                let isAlphanumeric = character.isLetter || character.isNumber
-                let isUnreserved = isAlphanumeric || "-._~".contains(character)
-                let isPlain = character.isASCII && isUnreserved
-                if isPlain { return String(character) }
-                return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-            }.joined()
+            // A URI holds a password in its login (user:***@host) or in its query (password=***).
+            let escaped = Self.percentEncodedForURI(password)
             return .string(
                 text.replacing(":\(String.hiddenPassword)@", with: ":\(escaped)@")
                     .replacing("=\(String.hiddenPassword)", with: "=\(escaped)"))
@@ -90,5 +91,16 @@ extension JSONValue {
         case .object(let fields): return .object(fields.mapValues { $0.filling(password: password) })
         case .null, .bool, .integer, .number: return self
         }
+    }
+
+    /// Percent-encodes every byte except the unreserved characters (RFC 3986 §2.3).
+    private static func percentEncodedForURI(_ text: String) -> String {
+        text.utf8.map { byte -> String in
+            let character = Character(Unicode.Scalar(byte))
+            let isAlphanumeric = character.isLetter || character.isNumber
+            let isUnreserved = isAlphanumeric || "-._~".contains(character)
+            if character.isASCII, isUnreserved { return String(character) }
+            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
     }
 }

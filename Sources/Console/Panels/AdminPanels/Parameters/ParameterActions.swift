@@ -51,7 +51,10 @@ extension Mutation {
             })
     }
 
-    /// Writes the parameter with its stored passwords, unless it has changed on the broker since it was shown.
+    /// Writes the parameter, with the stored passwords in place of the hidden ones. `shown` is the value that the form
+    /// began with.
+    ///
+    /// - Throws: `EndpointError.notBegun` if the broker's value no longer matches `shown`, or the error of a request.
     private static func save(_ editedParameter: ListedParameter, shown: JSONValue?, at context: BrokerServices)
         async throws(EndpointError)
     {
@@ -77,7 +80,7 @@ extension Mutation {
             changes: [.clearParameter(parameter.id, component: parameter.component)],
             logged: ["component": .string(parameter.component)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await radius(ofClearing: parameter, at: endpoint)
+                try await blastRadius(ofClearing: parameter, at: endpoint)
             },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
@@ -91,7 +94,7 @@ extension Mutation {
             evidence: .targetIsGone, removes: parameter.ref)
     }
 
-    private static func radius(ofClearing parameter: ListedParameter, at endpoint: any Inspecting)
+    private static func blastRadius(ofClearing parameter: ListedParameter, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
         guard let storedParameter = try await parameter.stored(endpoint) else {
@@ -137,10 +140,10 @@ extension Form {
 
     /// The fields that name a new parameter.
     private static func identityFields(_ state: any PanelContext) -> [Field] {
-        let plugins = ["shovel", "federation-upstream", "federation-upstream-set"]
+        let pluginComponents = ["shovel", "federation-upstream", "federation-upstream-set"]
         let components =
             [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
-            + (state.monitor.capabilities?.product == .warren ? [] : plugins)
+            + (state.monitor.capabilities?.product == .warren ? [] : pluginComponents)
         return [
             .text(.name),
             .suggestion(.component, ListedParameter.global).completing(.fixed(components))
@@ -149,7 +152,10 @@ extension Form {
         ]
     }
 
-    /// The typed JSON, with the typed password in place of every `***`.
+    /// The typed JSON, with the typed password, if any, in place of every `***`. `shown` is the value before editing.
+    ///
+    /// - Throws: A problem if the text is not JSON, the password has no `***` to replace, or an edited part still has a
+    /// `***`.
     private static func checkedValue(from fields: [Field], shown: JSONValue?) throws(Problem) -> JSONValue {
         let password = fields[.password].text
         guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
@@ -159,15 +165,17 @@ extension Form {
         if !password.isEmpty, filledValue == value {
             throw Problem(.value, "write *** where the password belongs")
         }
-        guard
-            filledValue.restoringPasswords(shown: shown, stored: shown)
-                != nil
-        else {
+        // The stored value is read only when saving. `shown` stands in for it here, to find a *** in an edited part.
+        let canRestorePasswords = filledValue.restoringPasswords(shown: shown, stored: shown) != nil
+        guard canRestorePasswords else {
             throw Problem(.password, "a new or changed address has ***: type its password here")
         }
         return filledValue
     }
 
+    /// The parameter that the identity fields name. Its value is null until the caller sets it.
+    ///
+    /// - Throws: A problem if the name, component or vhost is invalid, or the parameter is already listed.
     private static func newParameter(_ fields: [Field], _ listedParameters: [ListedParameter]) throws(Problem)
         -> ListedParameter
     {

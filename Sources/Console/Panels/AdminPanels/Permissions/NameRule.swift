@@ -9,20 +9,21 @@ struct NameRule {
     var allowsAll: Bool { [".*", "^.*", ".*$", "^.*$", "^"].contains(expression) }
     var allowsNone: Bool { expression.isEmpty || expression == "^$" }
 
-    /// Describes what the rule allows, such as `all names` or `names that begin with "app."`. An expression that is too
-    /// complex to describe is shown as it is.
+    /// Describes what the rule allows, such as `all names` or `names that begin with "app."`. `things` is the plural
+    /// noun for what is matched. An expression that is too complex to describe is shown as it is.
     func words(_ things: String = "names") -> String {
         if allowsAll { return "all \(things)" }
         if allowsNone { return "no \(things)" }
-        let parts = expression.split(separator: "|", omittingEmptySubsequences: false).map(Self.words)
+        let parts = expression.split(separator: "|", omittingEmptySubsequences: false).map(Self.describe)
         guard !parts.contains(nil) else { return "\(things) that match \(expression)" }
         return "\(things) that " + parts.compactMap { $0 }.joined(separator: " or ")
     }
 
     /// Describes one `|` alternative of an expression; nil unless it is literal text, with or without anchors.
-    private static func words(_ alternative: Substring) -> String? {
+    private static func describe(_ alternative: Substring) -> String? {
         var rest = alternative
         let isAtStart = rest.hasPrefix("^")
+        // A final ".*$" matches any ending, so it does not anchor the text.
         let isAtEnd = rest.hasSuffix("$") && !rest.hasSuffix(".*$")
         if isAtStart { rest.removeFirst() }
         if rest.hasSuffix("$") { rest.removeLast() }
@@ -68,7 +69,9 @@ extension PermissionInfo {
 
     /// The configure, write and read expressions on one line, each after its label.
     var expressions: String {
-        [("configure", configure), ("write", write), ("read", read)].map { "\($0) \($1.isEmpty ? "\"\"" : $1)" }
-            .joined(separator: "  ")
+        [("configure", configure), ("write", write), ("read", read)].map { label, expression -> String in
+            let shownExpression = expression.isEmpty ? "\"\"" : expression
+            return "\(label) \(shownExpression)"
+        }.joined(separator: "  ")
     }
 }

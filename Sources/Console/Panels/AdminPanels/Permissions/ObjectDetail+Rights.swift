@@ -13,28 +13,30 @@ extension ObjectDetail {
     /// The total width, in columns, of the border, its padding and a row's indentation.
     private static let marginWidth = 6
 
-    /// Describes a user's rights in a vhost. If `isWhole` is true, it also lists the queues and exchanges.
-    init(rightsOf cell: PermissionCell, isWhole: Bool, _ state: any PanelContext) {
+    /// Describes a user's rights in a vhost. If `listsObjects` is true, it also lists the queues and exchanges.
+    init(rightsOf cell: PermissionCell, listsObjects: Bool, _ state: any PanelContext) {
         self.init()
         needsWholeWidth = state.list.opened != nil
         add("vhost", cell.vhost)
         guard let permission = cell.permission else {
             add("access", "none: the broker refuses its connections")
-            add(topics: cell)
+            addTopicPermissions(of: cell)
             return
         }
         add("declare, delete", NameRule(permission.configure).words())
         add("publish, bind to", NameRule(permission.write).words())
         add("consume, bind from", NameRule(permission.read).words())
         add("management", cell.user.managementWords)
-        add(topics: cell)
-        if isWhole { addObjects(under: permission, of: cell, state) }
+        addTopicPermissions(of: cell)
+        if listsObjects { addObjects(under: permission, of: cell, state) }
     }
 
     /// Adds the queues and exchanges, with what the permission allows for each.
     private mutating func addObjects(
         under permission: PermissionInfo, of cell: PermissionCell, _ state: any PanelContext
     ) {
+        // The rights come from a separate request. Until it is answered, the monitor may hold the detail of another
+        // object.
         guard let detail = state.monitor.detail.value, detail.target == .permission(permission) else {
             head("QUEUES AND EXCHANGES")
             lines.append(.row(state.monitor.detail.error?.message ?? "Loading …", .dim, nil))
@@ -43,12 +45,14 @@ extension ObjectDetail {
         let width = state.panelSize.columns - Self.marginWidth
         let queues = detail.rights.filter(\.isQueue)
         let exchanges = detail.rights.filter { !$0.isQueue }
-        add(
-            queues, "QUEUES", [("declare", .declare), ("consume", .consume), ("purge", .purge), ("bind to", .bindTo)],
-            cell, width)
-        add(
-            exchanges, "EXCHANGES",
-            [("declare", .declare), ("publish", .publish), ("bind from", .bindFrom), ("bind to", .bindTo)], cell, width)
+        addTable(
+            of: queues, title: "QUEUES",
+            columns: [("declare", .declare), ("consume", .consume), ("purge", .purge), ("bind to", .bindTo)],
+            for: cell, width: width)
+        addTable(
+            of: exchanges, title: "EXCHANGES",
+            columns: [("declare", .declare), ("publish", .publish), ("bind from", .bindFrom), ("bind to", .bindTo)],
+            for: cell, width: width)
         lines.append(.empty)
         for note in Self.notes(detail.rights) { lines += TextWidth.wrap(note, width).map { .row($0, .dim, nil) } }
     }
@@ -60,23 +64,24 @@ extension ObjectDetail {
             .row("\(TextWidth.padRight(name, max(20, TextWidth.of(name))))  \(permission.expressions)", .text, link))
     }
 
-    private mutating func add(topics cell: PermissionCell) {
+    private mutating func addTopicPermissions(of cell: PermissionCell) {
         for topic in cell.topics {
             // RabbitMQ substitutes the user and vhost names into the expression without escaping them.
-            func words(_ expression: String) -> String {
+            func allowedKeys(_ expression: String) -> String {
                 NameRule(expression.replacing("{username}", with: topic.user).replacing("{vhost}", with: topic.vhost))
                     .words("keys")
             }
             head("TOPIC PERMISSION ON \(topic.exchange)")
-            add("publish with", words(topic.write))
-            add("bind with", words(topic.read))
+            add("publish with", allowedKeys(topic.write))
+            add("bind with", allowedKeys(topic.read))
         }
     }
 
-    /// Adds a table with a row for each object. Those that the user may use come first.
-    private mutating func add(
-        _ objects: [ObjectRights], _ title: String, _ columns: [(heading: String, operation: ObjectRights.Operation)],
-        _ cell: PermissionCell, _ width: Int
+    /// Adds a table with a row for each queue or exchange, and a column for each operation that says whether the user
+    /// of `cell` may perform it. The objects that the user may use come first.
+    private mutating func addTable(
+        of objects: [ObjectRights], title: String, columns: [(heading: String, operation: ObjectRights.Operation)],
+        for cell: PermissionCell, width: Int
     ) {
         let usableObjects = objects.filter(\.allowsAny)
         let listedObjects = (usableObjects + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
@@ -84,8 +89,8 @@ extension ObjectDetail {
         let preferredNameWidth = listedObjects.reduce(32) { max($0, TextWidth.of($1.name) + 2) }
         let widthBesideCells = width - cellWidth * columns.count
         let nameWidth = max(4, min(widthBesideCells, preferredNameWidth))
-        func line(_ name: String, _ width: Int, _ cells: [String]) -> String {
-            TextWidth.padRight(TextWidth.cutMiddle(name, width - 1), width)
+        func line(_ name: String, _ nameColumns: Int, _ cells: [String]) -> String {
+            TextWidth.padRight(TextWidth.cutMiddle(name, nameColumns - 1), nameColumns)
                 + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
         }
         let counts = "\(title) \(usableObjects.count.grouped) of \(objects.count.grouped) usable"
@@ -93,7 +98,7 @@ extension ObjectDetail {
         let topics = cell.topics
         for object in listedObjects {
             let topic = object.isTopic ? topics.first { $0.exchange.exact == object.name.exact } : nil
-            let cells = columns.map { Self.word(object, $0.operation, topic) }
+            let cells = columns.map { Self.answerText(for: $0.operation, on: object, topic: topic) }
             let id = ObjectID(vhost: cell.vhost, name: object.name)
             lines.append(
                 .row(
@@ -105,25 +110,29 @@ extension ObjectDetail {
         }
     }
 
-    private static func word(
-        _ object: ObjectRights, _ operation: ObjectRights.Operation, _ topic: TopicPermissionInfo?
+    /// The text of a table cell: whether the user may perform the operation. A topic permission narrows a "yes" to
+    /// certain routing keys.
+    private static func answerText(
+        for operation: ObjectRights.Operation, on object: ObjectRights, topic: TopicPermissionInfo?
     ) -> String {
         switch object.answers[operation] ?? .never {
         case .no: return "no"
         case .never: return "never"
         case .unknown: return "?"
         case .yes:
-            let expression: String? =
+            let keyExpression: String? =
                 switch operation {
                 case .publish: topic?.write
                 case .bindFrom: topic?.read
                 default: nil
                 }
-            guard let keys = expression.map(NameRule.init), !keys.allowsAll else { return "yes" }
+            guard let keys = keyExpression.map(NameRule.init), !keys.allowsAll else { return "yes" }
+            // An expression such as ^$ still matches the empty routing key.
             return keys.allowsNone ? "empty key" : "some keys"
         }
     }
 
+    /// The footnotes under the tables.
     private static func notes(_ rights: [ObjectRights]) -> [String] {
         var notes = [
             "A binding requires \"bind from\" on its exchange and \"bind to\" on its destination.",

@@ -21,7 +21,8 @@ extension Action {
     static let clearPermission = Action(
         name: "clear-permission", defaultKeys: [.control("d")], label: "clear",
         description: "revoke the user's access to this vhost",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .setCell], footerRank: 3,
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .cellWithPermission],
+        footerRank: 3,
         run: { state in
             state.act(on: state.targetCell) {
                 [.confirm(.clearPermission($0, isLogin: $0.user.name.exact == state.login.exact))]
@@ -61,7 +62,7 @@ extension Precondition {
         endpoint.hasTopicPermissions ? nil : "\(endpoint.productTitle) does not support topic permissions"
     }
 
-    fileprivate static let setCell = Precondition { state in
+    fileprivate static let cellWithPermission = Precondition { state in
         state.targetCell.flatMap { $0.permission == nil ? "\($0.user.name) has no permission in \($0.vhost)" : nil }
     }
 
@@ -73,8 +74,9 @@ extension Precondition {
 extension PanelContext {
     fileprivate var targetCell: PermissionCell? { panel == .permissions ? cell(list.target) : nil }
 
-    /// Asks the user to choose one of a cell's topic permissions, unless there is only one choice. `next` receives the
-    /// chosen permission, or nil if the user wants to add a new one.
+    /// Asks the user to choose one of a cell's topic permissions, unless there is only one choice. If `orNew` is true,
+    /// adding a new one is a choice too. `verb` labels the form's button. `next` receives the chosen permission, or nil
+    /// for a new one.
     fileprivate func chooseTopic(
         of cell: PermissionCell, verb: String, orNew: Bool,
         then next: @escaping @Sendable (any PanelContext, TopicPermissionInfo?) -> [PanelEffect]
@@ -87,7 +89,8 @@ extension PanelContext {
                     "Topic permissions of \(cell.title)", verb: verb, fields: [.choice(.exchange, choices)], at: now
                 ) {
                     let exchange = $0[.exchange].text
-                    return { state in next(state, cell.topics.first { $0.exchange.exact == exchange.exact }) }
+                    let chosenPermission = cell.topics.first { $0.exchange.exact == exchange.exact }
+                    return { state in next(state, chosenPermission) }
                 })
         ]
     }
@@ -112,6 +115,7 @@ extension Mutation {
             ])
     }
 
+    /// Writes a permission or a topic permission. `noun` says which it is, for the screen and the action log.
     private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> Mutation {
         let id = setting.id
         return Mutation(
@@ -123,6 +127,7 @@ extension Mutation {
             }, evidence: .setting(setting))
     }
 
+    /// Revokes a user's access to a vhost. `isLogin` says whether this console is logged in as that user.
     static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> Mutation {
         let name = cell.user.name
         let vhost = cell.vhost
@@ -161,7 +166,7 @@ extension Mutation {
 extension Form {
     private static let expressionHint = ".* for all, empty for none, ^app\\. for a prefix"
 
-    /// Sets the permission of a cell.
+    /// The form that sets a user's permission in a vhost.
     static func permission(_ cell: PermissionCell, at now: Duration) -> Form {
         let currentPermission = cell.permission
         return Form(
@@ -181,7 +186,7 @@ extension Form {
         }
     }
 
-    /// Sets a new topic permission of a cell, or changes an existing one.
+    /// The form that adds a topic permission for a user in a vhost, or changes `existingPermission`.
     static func topicPermission(_ cell: PermissionCell, _ existingPermission: TopicPermissionInfo?, at now: Duration)
         -> Form
     {
@@ -210,7 +215,9 @@ extension Form {
         }
     }
 
+    /// A field for one regular expression. It holds the current expression, or suggests `.*` if there is none.
     private static func expression(_ key: FieldKey, _ currentExpression: String?, _ meaning: String) -> Field {
-        (currentExpression.map { Field.text(key, $0) } ?? .suggestion(key, ".*")).hint("\(meaning): \(expressionHint)")
+        let field: Field = currentExpression.map { Field.text(key, $0) } ?? .suggestion(key, ".*")
+        return field.hint("\(meaning): \(expressionHint)")
     }
 }

@@ -9,6 +9,8 @@ enum PermissionMatrixView {
     /// The minimum cell width, in columns, at which a cell also shows the permission's regular expressions.
     private static let wideCell = 20
 
+    /// Draws the matrix in `area`. `offset` is the index of the first visible user, and `selected` that of the selected
+    /// user.
     static func draw(
         _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
         _ canvas: inout Canvas
@@ -23,12 +25,12 @@ enum PermissionMatrixView {
         // Scroll the columns a whole page at a time, so that they stay in place while the selection moves.
         let firstColumn = selectedColumn - selectedColumn % columnsPerPage
         let visibleVhosts = vhosts.enumerated().dropFirst(firstColumn).prefix(columnsPerPage)
-        func column(_ index: Int) -> Int { area.column + nameWidth + 3 + (index - firstColumn) * cellWidth }
+        func screenColumn(_ index: Int) -> Int { area.column + nameWidth + 3 + (index - firstColumn) * cellWidth }
 
         canvas.put("USER", .header, column: area.column + 1, row: area.row)
         for (index, vhost) in visibleVhosts {
             let role: ThemeRole = index == selectedColumn ? .title : .header
-            canvas.put(TextWidth.cutMiddle(vhost, cellWidth - 2), role, column: column(index) + 1, row: area.row)
+            canvas.put(TextWidth.cutMiddle(vhost, cellWidth - 2), role, column: screenColumn(index) + 1, row: area.row)
         }
         for (line, row) in list.rows.dropFirst(offset).prefix(max(0, area.rows - 1)).enumerated() {
             guard let user = row.item as? ListedUser else { continue }
@@ -39,13 +41,13 @@ enum PermissionMatrixView {
                 column: area.column, row: screenRow)
             for (index, vhost) in visibleVhosts {
                 let cell = PermissionCell(user: user, vhost: vhost)
-                let text = TextWidth.cutEnd(text(cell, isWide: cellWidth >= wideCell), max(0, cellWidth - 2))
+                let text = TextWidth.cutEnd(cellText(cell, isWide: cellWidth >= wideCell), max(0, cellWidth - 2))
                 let freshRole: ThemeRole = cell.permission == nil ? .dim : .text
                 let role = state.showsOldFigures ? .stale : freshRole
                 if isSelected, index == selectedColumn {
-                    canvas.put("[\(text)]", .focus, column: column(index), row: screenRow)
+                    canvas.put("[\(text)]", .focus, column: screenColumn(index), row: screenRow)
                 } else {
-                    canvas.put(text, role, column: column(index) + 1, row: screenRow)
+                    canvas.put(text, role, column: screenColumn(index) + 1, row: screenRow)
                 }
             }
         }
@@ -75,7 +77,9 @@ enum PermissionMatrixView {
         return min(matrixWidth, max(widthForVhostName, equalShare))
     }
 
-    private static func text(_ cell: PermissionCell, isWide: Bool) -> String {
+    /// The text of a cell, in the notation of `legend`, such as "Cw- +T". A hyphen is a right that matches no name. A
+    /// wide cell adds the regular expressions if any of them allows only some names.
+    private static func cellText(_ cell: PermissionCell, isWide: Bool) -> String {
         let topics = cell.topics.isEmpty ? "" : " +T"
         guard let permission = cell.permission else { return "·" + topics }
         let expressions = [permission.configure, permission.write, permission.read]

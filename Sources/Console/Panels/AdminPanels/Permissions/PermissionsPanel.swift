@@ -17,7 +17,7 @@ package struct PermissionsPanel: ListPanel {
         permissionColumns, drawTable: PermissionMatrixView.draw,
         items: { $0.monitor[.users].page() }, ref: { .permission(user: $0.name, vhost: "") },
         unlisted: { _ in nil },
-        export: export, words: words,
+        export: export, words: describeSelectedCell,
         rows: { users, _ in users.map { Row(.permission(user: $0.name, vhost: ""), $0) } })
 
     /// The vhost of the selected cell; nil until the user chooses one.
@@ -26,16 +26,17 @@ package struct PermissionsPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == objectShownInDetail(state), state) }
+        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, listsObjects: ref == objectShownInDetail(state), state) }
     }
 
     /// The cell whose detail view is open. If there is none, a tall screen shows the selected cell in detail, unless
     /// the broker has more queues or exchanges than one request can return.
     package static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef? {
-        let totals = state.monitor.overview.value?.objectTotals
-        let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }
         if let openCell = state.list.opened { return openCell }
-        return state.isTall && isSmall == true ? state.list.selection : nil
+        let totals = state.monitor.overview.value?.objectTotals
+        guard let (queueCount, exchangeCount) = both(totals?.queues, totals?.exchanges) else { return nil }
+        let fitsInOneRequest = max(queueCount, exchangeCount) <= EndpointCapabilities.largestPage
+        return state.isTall && fitsInOneRequest ? state.list.selection : nil
     }
 
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
@@ -46,6 +47,8 @@ package struct PermissionsPanel: ListPanel {
         state.list.opened ?? state.cell(state.list.selection)?.ref
     }
 
+    /// Makes the left and right actions select the neighbouring vhost. Returns nil to let any other action run as
+    /// usual.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .columnsLeft || action == .columnsRight else { return nil }
         let vhosts = state.matrixVhosts
@@ -75,7 +78,7 @@ package struct PermissionCell: Sendable {
 }
 
 extension PanelContext {
-    /// The columns of the matrix.
+    /// The vhosts that are the columns of the matrix: the one that the console is limited to, or else all of them.
     var matrixVhosts: [String] { pageRequest.vhost.map { [$0] } ?? vhosts }
 
     /// The vhost of the selected column.
@@ -88,7 +91,8 @@ extension PanelContext {
     /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
     package func cell(_ ref: ObjectRef?) -> PermissionCell? {
         guard let id = ref?.id, let user = monitor.user(named: id.name) else { return nil }
-        return (id.vhost.isEmpty ? selectedMatrixVhost : id.vhost).map { PermissionCell(user: user, vhost: $0) }
+        let vhost: String? = id.vhost.isEmpty ? selectedMatrixVhost : id.vhost
+        return vhost.map { PermissionCell(user: user, vhost: $0) }
     }
 
 }
@@ -96,18 +100,18 @@ extension PanelContext {
 private let permissionColumns: [Column<ListedUser>] =
     [.name("USER", 12, "a row for each user, a column for each vhost; ←→ choose the vhost", \.name)] + ListedUser.fields
 
-private func words(_ state: any PanelContext) -> RowDescription? {
+private func describeSelectedCell(_ state: any PanelContext) -> RowDescription? {
     guard let cell = state.cell(state.list.selection) else { return nil }
     guard let permission = cell.permission else {
-        let key =
+        let keyHint =
             state.refusal(of: .setPermission) == nil ? " \(state.keyName(of: .setPermission)) sets a permission." : ""
-        return RowDescription(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(key)", role: .dim)
+        return RowDescription(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(keyHint)", role: .dim)
     }
     let topics = cell.topics.isEmpty ? nil : "Keys are limited on \(Figures.some(cell.topics.map(\.exchange)))."
     return RowDescription(text: "\(cell.title) \(permission.words).", more: topics, role: .dim)
 }
 
-/// A line for each permission and each topic permission.
+/// The matrix as a table to export, with a row for each permission and each topic permission.
 private func export(_ rows: [ObjectRow]) -> TableExport {
     let users = rows.compactMap { $0.item as? ListedUser }
     let permissionRows = users.flatMap(\.permissions).map { [$0.user, $0.vhost, "", $0.configure, $0.write, $0.read] }

@@ -16,6 +16,7 @@ extension Precondition {
 }
 
 extension ShovelInfo {
+    /// Why the shovel cannot be restarted; nil if it can. A shovel without a vhost is a static one.
     fileprivate var restartRefusal: String? {
         if vhost == nil { return "a static shovel restarts only with its node or its plugin" }
         return state == nil ? "no node reports this shovel; set its parameter again to start it" : nil

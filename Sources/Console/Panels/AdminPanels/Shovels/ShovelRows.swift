@@ -29,7 +29,7 @@ enum ShovelRows {
 
     static func row(_ shovel: ShovelInfo, showsVhost: Bool) -> Row<ShovelInfo> {
         Row(
-            shovel.ref, shovel, showsVhost: showsVhost, words: "\(shovel.name): \(shovel.words)",
+            shovel.ref, shovel, showsVhost: showsVhost, words: "\(shovel.name): \(shovel.stateDescription)",
             role: shovel.role == .text ? .dim : shovel.role)
     }
 }
@@ -41,7 +41,8 @@ func brokerTitle(_ uri: String) -> String {
     let afterLogin = afterScheme.split(separator: "@", omittingEmptySubsequences: false).last
     let location = afterLogin?.prefix { $0 != "?" } ?? ""
     let lacksHost = location.isEmpty || location.hasPrefix("/")
-    return lacksHost ? "this broker\(location.isEmpty ? "" : " ")\(location)" : String(location)
+    guard lacksHost else { return String(location) }
+    return location.isEmpty ? "this broker" : "this broker \(location)"
 }
 
 extension ShovelInfo {
@@ -55,8 +56,8 @@ extension ShovelInfo {
         }
     }
 
-    /// Its state in words.
-    fileprivate var words: String {
+    /// What the shovel is doing, worded to follow its name and a colon.
+    fileprivate var stateDescription: String {
         switch state {
         case "running": "moves messages from \(source.words) to \(destination.words)."
         // RabbitMQ 3.10 never reports why a shovel cannot connect.
@@ -76,9 +77,12 @@ extension ShovelInfo {
 extension ShovelInfo.End {
     fileprivate var name: String? { queue ?? exchange ?? address }
 
-    /// "queue orders", "exchange events"; nil if it is unknown.
+    /// The source or destination for display, such as "queue orders" or "exchange events", or else its address; nil if
+    /// it is unknown.
     fileprivate var title: String? {
-        queue.map { "queue \($0)" } ?? exchange.map { "exchange \($0.isEmpty ? "(default)" : $0)" } ?? address
+        if let queue { return "queue \(queue)" }
+        if let exchange { return "exchange \(exchange.isEmpty ? "(default)" : exchange)" }
+        return address
     }
 
     /// The queue or exchange together with its broker, such as "queue orders at mq.example".
@@ -93,9 +97,10 @@ extension ObjectDetail {
     init(_ shovel: ShovelInfo) {
         self.init()
         add("state", shovel.stateText, shovel.role)
-        if shovel.role != .text { add(paragraph: shovel.words.capitalizedFirst, shovel.role) }
+        let isRunning = shovel.state == "running"
+        if !isRunning { add(paragraph: shovel.stateDescription.capitalizedFirst, shovel.role) }
         // LavinMQ keeps the last error after the shovel has recovered.
-        if shovel.role == .text, let reason = shovel.reason {
+        if isRunning, let reason = shovel.reason {
             add(paragraph: "Last error: \(reason)", .dim)
         }
         add("since", shovel.since)
@@ -120,6 +125,7 @@ extension ObjectDetail {
         }
     }
 
+    /// Adds the shovel's definition, or says why the console does not have it.
     private mutating func addDefinition(of shovel: ShovelInfo) {
         guard let definition = shovel.definition else {
             head("DEFINITION")

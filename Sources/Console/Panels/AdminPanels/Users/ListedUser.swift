@@ -22,7 +22,7 @@ package struct ListedUser: Hashable, Sendable, Encodable {
         case topicPermissions = "topic_permissions"
     }
 
-    /// Reads every user, or the one with a name.
+    /// Reads every user with its limits and permissions, or only the user called `name`.
     package static func read(_ endpoint: any Inspecting, named name: String? = nil) async throws(EndpointError)
         -> [ListedUser]
     {
@@ -58,8 +58,8 @@ package struct ListedUser: Hashable, Sendable, Encodable {
         let user = EndpointUser(name: name, tags: Set(tags.compactMap(EndpointUser.Tag.init)))
         if user.has(.administrator) { return "manages everything, users too" }
         guard user.has(.management) else { return "cannot log in to management" }
-        return (user.has(.monitoring) ? "sees nodes and all clients" : "sees its vhosts and its own clients")
-            + (user.has(.policymaker) ? ", sets policies" : "")
+        let visibility = user.has(.monitoring) ? "sees nodes and all clients" : "sees its vhosts and its own clients"
+        return user.has(.policymaker) ? visibility + ", sets policies" : visibility
     }
 }
 

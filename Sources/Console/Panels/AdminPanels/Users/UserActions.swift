@@ -87,7 +87,7 @@ struct UserChange: Hashable, Sendable {
         let storedUser = try await endpoint.settings([.user], vhost: nil, name: name).users.first
         if isNew, storedUser != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
         if !isNew, storedUser == nil { throw .notFound("user '\(name)'") }
-        let tags = (keepsTags ? storedUser?.tags : nil) ?? tags
+        let tags = keepsTags ? (storedUser?.tags ?? self.tags) : self.tags
         var user = UserInfo(name: name, tags: tags)
         switch password {
         case .kept:
@@ -99,13 +99,15 @@ struct UserChange: Hashable, Sendable {
         // Write an existing user after its limits: if it is the console's own login, the broker may refuse every
         // request afterwards. A new user must exist before its limits can be set.
         if !isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
-        if isNew || password != .kept || tags != storedUser?.tags { try await endpoint.set([.user(user)]) }
+        let changesUser = isNew || password != .kept || tags != storedUser?.tags
+        if changesUser { try await endpoint.set([.user(user)]) }
         if isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
     }
 }
 
 extension Mutation {
-    /// Adds or changes a user.
+    /// Adds or changes a user. Only a change that would lock this console out is confirmed, so the blast radius
+    /// describes just that case.
     static func setUser(_ change: UserChange) -> Mutation {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
@@ -132,15 +134,19 @@ extension Mutation {
             }, creates: .user(change.name))
     }
 
-    /// Deletes a user. Its name must be typed if the console is logged in with it.
+    /// Deletes a user. `isLogin` says whether this console is logged in as that user, in which case the name must be
+    /// typed to confirm.
     static func deleteUser(_ name: String, isLogin: Bool) -> Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
             let connectionsText = connections.count.counting("open connection")
             return BlastRadius(needsTypedName: isLogin) { age in
-                (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
-                    "It has \(connectionsText)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
+                let loginWarning: [String] =
+                    isLogin ? ["This console is logged in as this user, and stops working at once."] : []
+                let closingNote = connections.isEmpty ? "" : ", which the broker closes"
+                return loginWarning + [
+                    "It has \(connectionsText)\(closingNote) (\(age)).",
                     vhosts.isEmpty
                         ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
                     "This cannot be undone.",
@@ -175,13 +181,16 @@ extension Form {
     private static func userFields(_ existingUser: ListedUser?, hasLimits: Bool) -> [Field] {
         let tags = EndpointUser.Tag.allCases.map(\.rawValue) + ["impersonator"]
         let password = Field.secret(.password)
-        return (existingUser == nil ? [.text(.name)] : []) + [
+        let nameFields: [Field] = existingUser == nil ? [.text(.name)] : []
+        let limitFields: [Field] =
+            hasLimits ? LimitChanges.fields(ListedUser.limitNames, existingUser?.limits ?? [:]) : []
+        return nameFields + [
             existingUser?.hasPassword == true ? password.hint("empty keeps the password") : password,
             .secret(.passwordAgain),
             .flag(.noPassword, existingUser?.hasPassword == false).hint("for a user that logs in with a certificate"),
             .text(.tags, existingUser?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
                 .hint("for the management API; an application needs none"),
-        ] + (hasLimits ? LimitChanges.fields(ListedUser.limitNames, existingUser?.limits ?? [:]) : [])
+        ] + limitFields
     }
 
     private static func userChange(_ fields: [Field], _ existingUser: ListedUser?, taken takenNames: [String])
@@ -198,6 +207,9 @@ extension Form {
             limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: existingUser?.limits ?? [:]))
     }
 
+    /// What the password fields ask for: a new password, no password, or no change.
+    ///
+    /// - Throws: A problem if the fields contradict each other, or a password is required and none was typed.
     private static func passwordChange(_ fields: [Field], _ existingUser: ListedUser?) throws(Problem)
         -> UserChange.Password
     {

@@ -42,15 +42,15 @@ package struct UsersPanel: ListPanel {
         return detail
     }
 
+    /// The user's open channels. The title says so if they come from only one vhost, or from a partly loaded list.
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         let channels = state.monitor.channels
         let name = ref.id.name
-        let scope = [
-            state.pageRequest.vhost.map { " in \($0)" },
-            channels.value.flatMap { $0.isWhole ? nil : " among \($0.items.count.grouped) loaded" },
-        ]
+        var title = "Channels of \(name)"
+        if let vhost = state.pageRequest.vhost { title += " in \(vhost)" }
+        if let page = channels.value, !page.isWhole { title += " among \(page.items.count.grouped) loaded" }
         let channelList = RelatedObjects.List(
-            "Channels of \(name)" + scope.compactMap { $0 }.joined(),
+            title,
             (channels.value?.items ?? []).filter { $0.user.exact == name.exact }, ChannelRows.columns,
             empty: channels.placeholderText
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
@@ -76,5 +76,6 @@ private func row(_ user: ListedUser, isLogin: Bool) -> Row<ListedUser> {
     let vhosts = user.permissions.map(\.vhost)
     let access = vhosts.isEmpty ? "has no permission in any vhost" : "may connect to \(Figures.some(vhosts))"
     let words = "\(user.name)\(isLogin ? " (this console's login)" : "") \(access), and \(user.managementWords)."
-    return Row(.user(user.name), user, words: words, role: vhosts.isEmpty && user.tags.isEmpty ? .warning : .dim)
+    let canDoNothing = vhosts.isEmpty && user.tags.isEmpty
+    return Row(.user(user.name), user, words: words, role: canDoNothing ? .warning : .dim)
 }

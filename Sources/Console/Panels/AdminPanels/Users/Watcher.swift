@@ -16,6 +16,7 @@ extension Action {
 }
 
 extension Form {
+    /// The form that adds a watcher. `taken` holds the names of the existing users.
     fileprivate static func watcher(taken: [String], at now: Duration) -> Form {
         Form(
             "Add a user who can only watch", verb: "Add",
@@ -26,11 +27,11 @@ extension Form {
             guard fields[.password].text == fields[.passwordAgain].text else {
                 throw Problem(.passwordAgain, "type the same password again")
             }
-            let limits = try LimitChanges([], [], of: fields[.name].text, known: [:])
+            let noLimits = try LimitChanges([], [], of: fields[.name].text, known: [:])
             return .addWatcher(
                 UserChange(
                     name: fields[.name].text, isNew: true, password: .new(fields[.password].text),
-                    tags: [EndpointUser.Tag.monitoring.rawValue], limits: limits))
+                    tags: [EndpointUser.Tag.monitoring.rawValue], limits: noLimits))
         }.about(
             "The user gets the monitoring tag and the permissions ^$ ^$ ^$ in every vhost. "
                 + "Any wider read permission would allow purging queues."
@@ -45,7 +46,7 @@ extension Mutation {
         let addUser = setUser(change)
         return Mutation(
             words: addUser.words, target: addUser.target, changes: addUser.changes,
-            logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { $1 }, request: change,
+            logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { _, new in new }, request: change,
             perform: { context throws(EndpointError) in
                 let vhosts = try await context.endpoint.vhosts()
                 _ = try await addUser.perform(context)

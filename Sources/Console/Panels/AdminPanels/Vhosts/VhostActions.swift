@@ -32,14 +32,19 @@ extension Action {
 }
 
 extension Precondition {
-    fileprivate static let notProtected = Precondition { $0.targetVhost?.info.protection }
+    fileprivate static let notProtected = Precondition { $0.targetVhost?.info.deletionRefusal }
 }
 
 extension VhostInfo {
     /// Why the broker would refuse to delete it; nil if it would not.
-    fileprivate var protection: String? {
+    fileprivate var deletionRefusal: String? {
         isProtected == true
             ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection lifts that" : nil
+    }
+
+    /// The settings that the form can change, as they are now.
+    fileprivate var editableMetadata: VhostMetadata {
+        VhostMetadata(name: name, description: description ?? "", tags: tags ?? [], defaultQueueType: defaultQueueType)
     }
 }
 
@@ -62,8 +67,8 @@ extension Mutation {
             logged: logged,
             readBlastRadius: { _, _ in
                 BlastRadius { _ in
-                    metadata?.defaultQueueType.map { ["Queues that are declared without a type become \($0) queues."] }
-                        ?? []
+                    guard let type = metadata?.defaultQueueType else { return [] }
+                    return ["Queues that are declared without a type become \(type) queues."]
                 }
             },
             perform: { context throws(EndpointError) in
@@ -102,7 +107,7 @@ extension BlastRadius {
         guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name.exact == name.exact }) else {
             throw .notFound("vhost '\(name)'")
         }
-        if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }
+        if let reason = vhost.info.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
         let definitions = try await endpoint.configuring.definitions(vhost: name)
         let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
@@ -111,6 +116,7 @@ extension BlastRadius {
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
         let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
         let users = (vhost.permissions ?? []).map(\.user)
+        // If the broker reports no message count, the count is known only for a vhost without queues.
         let messages = vhost.info.messages ?? (queueCount == 0 ? 0 : nil)
         let messagesText = messages.map(Figures.messages) ?? "an unknown number of messages"
         let exchangesText = exchangeCount.counting("exchange")
@@ -139,8 +145,8 @@ extension Form {
             fields.append(
                 .text(.tags, existingVhost?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
-        // `typeNames` holds the choices that are real queue types, which excludes "broker's default".
         let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
+        // The choices that are real queue types. Choosing "broker's default" matches none of them, and sets no type.
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
             fields.append(queueTypeField(current: existingVhost?.info.defaultQueueType, broker))
@@ -158,12 +164,7 @@ extension Form {
                 defaultQueueType: typeNames.first { $0 == fields[.queueType].text })
             let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: existingVhost?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
-            let originalMetadata = existingVhost.map {
-                VhostMetadata(
-                    name: name, description: $0.info.description ?? "", tags: $0.info.tags ?? [],
-                    defaultQueueType: $0.info.defaultQueueType)
-            }
-            let changesMetadata = canEditMetadata && metadata != originalMetadata
+            let changesMetadata = canEditMetadata && metadata != existingVhost?.info.editableMetadata
             return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: existingVhost == nil)
         }
     }
@@ -171,7 +172,8 @@ extension Form {
     private static func queueTypeField(current type: String?, _ broker: EndpointCapabilities) -> Field {
         // A default type cannot be unset over HTTP, so "broker's default" is offered only while no type is set.
         let types = broker.queueTypes.map(\.rawValue)
-        let extraChoices = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
+        let isCurrentTypeListed = types.contains(type ?? "")
+        let extraChoices = isCurrentTypeListed ? [] : [type ?? "broker's default"]
         return .choice(.queueType, extraChoices + types, type)
             .hint("for queues that are declared without a type from now on")
     }

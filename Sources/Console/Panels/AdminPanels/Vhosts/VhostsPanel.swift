@@ -53,11 +53,13 @@ package struct ListedVhost: Hashable, Sendable, Encodable {
     /// Nil if the user may not see them.
     package var permissions: [PermissionInfo]?
 
+    /// Reads every vhost with its limits. Permissions are read only for an administrator, or if the console's user is
+    /// unknown.
     package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> [ListedVhost] {
         let seesUsers = try await endpoint.capabilities().user?.has(.administrator) != false
         let settings = try await endpoint.configuring.settings(
             seesUsers ? [.vhostLimit, .permission] : [.vhostLimit], vhost: nil, name: nil)
-        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { $1 }
+        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { _, last in last }
         let permissions = Dictionary(grouping: settings.permissions, by: \.vhost.exact)
         return try await endpoint.vhosts().map { info in
             ListedVhost(
@@ -68,6 +70,7 @@ package struct ListedVhost: Hashable, Sendable, Encodable {
 
     private enum CodingKeys: CodingKey { case limits, permissions }
 
+    /// Writes the vhost's own fields, its limits and its permissions as one flat object.
     package func encode(to encoder: any Encoder) throws {
         try info.encode(to: encoder)
         var container = encoder.container(keyedBy: CodingKeys.self)
@@ -104,12 +107,13 @@ private let vhostColumns: [Column<ListedVhost>] = [
 ]
 
 private func row(_ vhost: ListedVhost) -> Row<ListedVhost> {
-    let isClosed = vhost.limits[LimitInfo.connections] == 0
+    let refusesConnections = vhost.limits[LimitInfo.connections] == 0
     let users = vhost.permissions.map { $0.isEmpty ? "no user" : Figures.some($0.map(\.user)) }
-    let access = isClosed ? "Its limit refuses every connection. " : users.map { "Open to \($0). " }
+    let access = refusesConnections ? "Its limit refuses every connection. " : users.map { "Open to \($0). " }
     let type = vhost.info.defaultQueueType ?? "classic"
+    let hasNoUsers = vhost.permissions?.isEmpty == true
     return Row(
         .vhost(vhost.info.name), vhost,
         words: "\(access ?? "")A durable queue that is declared without a type is \(type).",
-        role: isClosed || vhost.permissions?.isEmpty == true ? .warning : .dim)
+        role: refusesConnections || hasNoUsers ? .warning : .dim)
 }

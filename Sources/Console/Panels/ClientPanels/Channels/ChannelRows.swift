@@ -45,9 +45,10 @@ package enum ChannelRows {
     ]
 
     package static func row(_ channel: ChannelInfo) -> Row<ChannelInfo> {
-        Row(.channel(channel.name), channel, words: "\(channel.title): \(words(channel))")
+        Row(.channel(channel.name), channel, words: "\(channel.title): \(summary(of: channel))")
     }
 
+    /// The letters of the MD column: C for confirms, T for transactions, F for flow control; a hyphen for none.
     package static func mode(_ channel: ChannelInfo) -> String {
         var mode = ""
         if channel.confirm == true { mode += "C" }
@@ -56,6 +57,8 @@ package enum ChannelRows {
         return mode.isEmpty ? "-" : mode
     }
 
+    /// The PREF column as text, and as a number to sort by. A limit that is shared by the whole channel takes
+    /// precedence, and is marked with "*".
     private static func prefetch(_ channel: ChannelInfo) -> (text: String, number: Double?) {
         if let sharedLimit = channel.globalPrefetchCount, sharedLimit > 0 {
             return ("\(Figures.count(sharedLimit))*", Double(sharedLimit))
@@ -64,7 +67,8 @@ package enum ChannelRows {
         return consumerLimit == 0 ? ("∞", .infinity) : (Figures.count(consumerLimit), Double(consumerLimit))
     }
 
-    private static func words(_ channel: ChannelInfo) -> String {
+    /// The most important fact about a channel, worded to follow its title. Signs of lost messages come first.
+    private static func summary(of channel: ChannelInfo) -> String {
         if let rate = channel.refusedRate {
             return "about \(Figures.rate(rate))/s of its publishes are refused: a queue is full or down."
         }
@@ -73,10 +77,10 @@ package enum ChannelRows {
             return "publishes \(Figures.rate(rate))/s that reach no queue and are "
                 + (isReturned ? "returned to it." : "dropped.")
         }
-        let publishes = channel.messageStats?.publish?.rate ?? 0
-        if publishes > 0, channel.confirm == false, channel.transactional != true {
-            return
-                "publishes \(Figures.rate(publishes))/s without confirms: the publisher will not notice lost messages."
+        let publishRate = channel.messageStats?.publish?.rate ?? 0
+        if publishRate > 0, channel.confirm == false, channel.transactional != true {
+            let rateText = Figures.rate(publishRate)
+            return "publishes \(rateText)/s without confirms: the publisher will not notice lost messages."
         }
         if channel.transactional == true {
             let uncommittedPublishes = Figures.count(channel.messagesUncommitted)
@@ -103,19 +107,20 @@ extension MessageStats {
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
 
-    /// An estimate of the publishes per second that get a nack. No broker counts nacks, so the estimate is the publish
-    /// rate minus the confirm rate. It is nil unless both the counters and the rates show publishes that are neither
-    /// confirmed nor waiting for a confirm. In the rates, those must be more than a tenth of all publishes.
+    /// An estimate of the publishes per second that get a nack; nil if there is no clear sign of nacks.
     ///
-    /// RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. The counters may therefore
-    /// differ by one second's worth of publishes, and always by 1, without indicating a nack.
+    /// No broker counts nacks, so they are inferred from publishes that are neither confirmed nor waiting for a
+    /// confirm. Both the counters and the rates must show such publishes.
     package var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
             let (publishRate, confirmRate) = both(publish.rate, confirms.rate),
             let waitingCount = messagesUnconfirmed.map(Double.init)
         else { return nil }
         let neverConfirmed = Double(publish.value) - Double(confirms.value)
+        // RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. So allow a difference of one
+        // second's worth of publishes, and at least 1.
         let countersShowNacks = neverConfirmed > waitingCount + max(1, publishRate)
+        // More than a tenth of the publishes must be unaccounted for.
         let ratesShowNacks = publishRate - confirmRate - waitingCount > publishRate / 10
         return countersShowNacks && ratesShowNacks ? publishRate - confirmRate : nil
     }

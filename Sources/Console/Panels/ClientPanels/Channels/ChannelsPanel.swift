@@ -57,7 +57,7 @@ package struct ChannelsPanel: ListPanel {
 
     package static func clients(_ state: any PanelContext) -> [Client] { clients(of: state.list.target, state.monitor) }
 
-    /// The client of a channel; none if its connection is unknown.
+    /// The client that owns the channel `ref`, as a list of one; empty if its connection is unknown.
     package static func clients(of ref: ObjectRef?, _ monitor: MonitorState) -> [Client] {
         guard let name = ref?.id.name else { return [] }
         let channel = monitor.channels.value?.items.first { $0.name == name } ?? ChannelInfo(name: name)
@@ -70,7 +70,8 @@ package struct ChannelsPanel: ListPanel {
 extension ShownProblems {
     /// The problems of a channel's connection that this channel contributes to, judging by its counters.
     package func of(_ channel: ChannelInfo) -> [Problem] {
-        (channel.connectionName.map { self[.connection($0)] } ?? []).filter { problem in
+        guard let connection = channel.connectionName else { return [] }
+        return self[.connection(connection)].filter { problem in
             switch problem.kind {
             case .unroutable:
                 channel.messageStats?.dropUnroutable?.value ?? 0 > 0

@@ -6,6 +6,8 @@ package import WarrenPanelKit
 import WarrenTerminal
 
 extension Client {
+    /// The client of a consumer's channel; nil if the details name no connection. They include no vhost, so that is
+    /// left empty.
     init?(_ details: ChannelDetails) {
         guard let name = details.connectionName else { return nil }
         self.init(connection: name, name: details.clientTitle ?? name, vhost: "", user: details.user)
@@ -44,6 +46,8 @@ extension Precondition {
 }
 
 extension Mutation {
+    /// Closes the connection called `name`. `client` is the name to show in its place, and the broker passes `reason`
+    /// on to the client.
     package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
         Mutation(
             words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
@@ -68,9 +72,10 @@ extension BlastRadius {
         let channels = connection.channels.map { $0.counting("channel") }
         // Several connections may have the same client name, so add the address unless the title already contains it.
         let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
+        let client = "\(connection.title)\(address) (user \(connection.user ?? "–"))"
         return BlastRadius { age in
             [
-                "\(connection.title)\(address) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
+                "\(client) loses \(channels ?? "its channels") (\(age)).",
                 "Deliveries that await a manual ack are requeued. Most clients reconnect.",
             ]
         }

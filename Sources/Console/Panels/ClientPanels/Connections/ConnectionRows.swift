@@ -32,7 +32,7 @@ enum ConnectionRows {
 
     static func row(_ connection: ConnectionInfo) -> Row<ConnectionInfo> {
         Row(
-            .connection(connection.name), connection, words: "\(connection.title): \(words(connection))",
+            .connection(connection.name), connection, words: "\(connection.title): \(stateDescription(of: connection))",
             role: connection.state == "blocked" ? .warning : .dim)
     }
 
@@ -41,12 +41,12 @@ enum ConnectionRows {
     }
 
     private static func library(_ connection: ConnectionInfo) -> String? {
-        let product = connection.clientProperties["product"]?.stringValue
-        let version = connection.clientProperties["version"]?.stringValue
-        return product.map { [$0, version].compactMap { $0 }.joined(separator: " ") }
+        guard let product = connection.clientProperties["product"]?.stringValue else { return nil }
+        guard let version = connection.clientProperties["version"]?.stringValue else { return product }
+        return "\(product) \(version)"
     }
 
-    private static func words(_ connection: ConnectionInfo) -> String {
+    private static func stateDescription(of connection: ConnectionInfo) -> String {
         switch connection.state {
         case "blocked": "blocked by a memory or disk alarm."
         case "blocking": "will be blocked when it publishes: there is a memory or disk alarm."
@@ -55,12 +55,12 @@ enum ConnectionRows {
         case "running" where connection.isMQTT:
             "an MQTT client of user \(connection.user ?? Figures.notProvided). Rates exclude its messages."
         case nil: "user \(connection.user ?? Figures.notProvided); the broker does not report its state."
-        case "running": "\(count(connection.channels)), user \(connection.user ?? Figures.notProvided)."
+        case "running": "\(channelCountText(connection.channels)), user \(connection.user ?? Figures.notProvided)."
         case let state?: "state \(state)."
         }
     }
 
-    private static func count(_ channels: Int?) -> String {
+    private static func channelCountText(_ channels: Int?) -> String {
         switch channels {
         case nil: "channels not reported"
         case 1: "1 channel"
@@ -70,6 +70,8 @@ enum ConnectionRows {
 }
 
 extension ObjectDetail {
+    /// A connection with its channels and client properties. `channels` may include those of other connections, which
+    /// are ignored.
     init(_ connection: ConnectionInfo, _ channels: [ChannelInfo]) {
         self.init()
         title = connection.title
@@ -112,6 +114,7 @@ extension ObjectDetail {
         if case .object(let fields)? = capabilities { add(arguments: fields, "CLIENT CAPABILITIES") }
     }
 
+    /// The total bytes, followed by the bytes per second.
     private func traffic(_ measured: Measured?) -> String? {
         measured.map { "\(Figures.bytes($0.value))  \(Figures.wholeBytes($0.rate))/s" }
     }

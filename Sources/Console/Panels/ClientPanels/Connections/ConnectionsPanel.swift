@@ -18,9 +18,10 @@ package struct ConnectionsPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
-        var detail = connection.map { ObjectDetail($0, state.monitor.channels.value?.items ?? []) }
-        if let connection { detail?.prepend(sessionsOf: connection, state) }
+        let connections = state.monitor.connections.value?.items ?? []
+        guard let connection = connections.first(where: { $0.name == ref.id.name }) else { return nil }
+        var detail = ObjectDetail(connection, state.monitor.channels.value?.items ?? [])
+        detail.prepend(sessionsOf: connection, state)
         return detail
     }
 
@@ -48,6 +49,7 @@ package struct ConnectionsPanel: ListPanel {
         return RelatedObjects(lists: channels)
     }
 
+    /// The client of the selected connection. If the connection is not loaded, only its name is known.
     package static func clients(_ state: any PanelContext) -> [Client] {
         guard let name = state.list.target?.id.name else { return [] }
         let connectionInfo = state.monitor.connections.value?.items.first { $0.name == name }

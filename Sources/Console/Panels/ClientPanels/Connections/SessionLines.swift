@@ -9,7 +9,7 @@ import WarrenTerminal
 extension ObjectDetail {
     /// Puts the sessions and links of an AMQP 1.0 connection before the other lines.
     mutating func prepend(sessionsOf connection: ConnectionInfo, _ state: any PanelContext) {
-        // Sessions are requested only for an open connection, not for the preview under the list.
+        // Sessions are requested only when the user opens the connection, not for the preview under the list.
         guard connection.hasSessions, state.list.opened == .connection(connection.name) else { return }
         lines = SessionLines(connection, state).lines + [.empty, .head("CONNECTION")] + lines
         needsWholeWidth = true
@@ -31,6 +31,7 @@ private struct SessionLines {
     private let vhost: String?
     private let addressWidth: Int
 
+    /// Builds the lines from the monitor's detail request, or a note that says why there are no sessions to show.
     init(_ connection: ConnectionInfo, _ state: any PanelContext) {
         vhost = connection.vhost
         addressWidth = min(56, max(12, state.panelSize.columns / 2 - 10))
@@ -58,7 +59,8 @@ private struct SessionLines {
         guard !session.incoming.isEmpty || !session.outgoing.isEmpty else {
             return lines.append(.row("no links", .dim, nil))
         }
-        lines.append(.row(cells("CLIENT", "ADDRESS", ["CREDIT", "UNCONF", "COUNT"], "LINK"), .dim, nil))
+        lines.append(.row(tableRow("CLIENT", "ADDRESS", ["CREDIT", "UNCONF", "COUNT"], "LINK"), .dim, nil))
+        // Outgoing and incoming are seen from the broker, whereas the table says what the client does.
         for link in session.outgoing { add(link, "consumes") }
         for link in session.incoming { add(link, "publishes") }
     }
@@ -67,36 +69,38 @@ private struct SessionLines {
         let figures = [link.credit, link.unconfirmed, link.deliveryCount].map(Figures.count)
         let hasTimedOut = link.hasTimedOut == true
         let name = link.name ?? Figures.notProvided
-        let text = cells(
+        let text = tableRow(
             hasTimedOut ? "timed out" : direction, link.address ?? "(named by each message)", figures, name)
-        let opens = vhost.flatMap(link.object)
-        lines.append(.row(text, hasTimedOut ? .warning : .text, opens.map { ObjectDetail.Link(opens: $0) }))
+        let target = vhost.flatMap(link.object)
+        lines.append(.row(text, hasTimedOut ? .warning : .text, target.map { ObjectDetail.Link(opens: $0) }))
     }
 
-    private func cells(_ direction: String, _ address: String, _ figures: [String], _ name: String) -> String {
+    /// One row of a session's table of links, padded to the column widths. The name gets the remaining room.
+    private func tableRow(_ direction: String, _ address: String, _ figures: [String], _ name: String) -> String {
         "\(direction.cell(9)) \(address.cell(addressWidth))" + figures.map { TextWidth.padLeft($0, 7) }.joined() + "  "
             + TextWidth.cutMiddle(name, max(6, addressWidth - 17))
     }
 }
 
 extension SessionInfo.Link {
-    /// The queue or exchange at the broker's end; nil if the address names none.
+    /// The queue or exchange at the broker's end of the link; nil if the address names none.
     ///
-    /// Addresses of version 2 are percent-encoded; version 1 is deprecated
-    /// (https://www.rabbitmq.com/docs/amqp#addresses).
+    /// It accepts RabbitMQ's addresses of version 2 (`/queues/q`, `/exchanges/e/key`), which are percent-encoded, and
+    /// of the deprecated version 1 (`q`, `/queue/q`, `/amq/queue/q`, `/exchange/e`, `/topic/key`). See
+    /// https://www.rabbitmq.com/docs/amqp#addresses.
     func object(in vhost: String) -> ObjectRef? {
         if let queue { return .queue(QueueID(vhost: vhost, name: queue)) }
         guard let address else { return nil }
         guard address.hasPrefix("/") else { return .queue(QueueID(vhost: vhost, name: address)) }
         let parts = address.split(separator: "/", omittingEmptySubsequences: false).dropFirst().map(String.init)
-        func id(_ index: Int) -> ObjectID? {
+        func id(inPart index: Int) -> ObjectID? {
             let name = parts.indices.contains(index) ? parts[index].removingPercentEncoding : nil
             return name.map { ObjectID(vhost: vhost, name: $0) }
         }
         switch parts.first {
-        case "queues", "queue": return id(1).map(ObjectRef.queue)
-        case "amq": return id(2).map(ObjectRef.queue)
-        case "exchanges", "exchange": return id(1).map(ObjectRef.exchange)
+        case "queues", "queue": return id(inPart: 1).map(ObjectRef.queue)
+        case "amq": return id(inPart: 2).map(ObjectRef.queue)
+        case "exchanges", "exchange": return id(inPart: 1).map(ObjectRef.exchange)
         case "topic": return .exchange(ObjectID(vhost: vhost, name: "amq.topic"))
         default: return nil
         }

@@ -44,7 +44,7 @@ enum ConsumerRows {
 
     static func row(_ consumer: ListedConsumer, showsVhost: Bool) -> Row<ListedConsumer> {
         Row(
-            consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(words(consumer))")
+            consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(summary(of: consumer))")
     }
 
     /// The prefetch limit that applies: 0 for no limit, and nil for an AMQP 1.0 link. A consumer with auto ack has no
@@ -70,7 +70,7 @@ enum ConsumerRows {
     /// The description of a consumer mentions the time without an ack once it is this long.
     private static let notableAckWait = Duration.seconds(15)
 
-    private static func words(_ consumer: ListedConsumer) -> String {
+    private static func summary(of consumer: ListedConsumer) -> String {
         if consumer.info.active == false { return "waiting: another consumer is the single active one." }
         if consumer.info.isLink { return "an AMQP 1.0 link. Its queue's detail shows the client and the credit." }
         if consumer.info.ackRequired == false { return "auto ack: messages in flight are lost if the client dies." }
@@ -112,12 +112,13 @@ extension ObjectDetail {
     private mutating func addLinks(of consumer: ListedConsumer) {
         let info = consumer.info
         let details = consumer.info.channelDetails
-        let links: [(ObjectRef?, String?)] = [
+        // Each object is shown by its title, or by its name if it has no title.
+        let links: [(ref: ObjectRef?, title: String?)] = [
             (info.queue.map(ObjectRef.queue), nil), (details?.name.map(ObjectRef.channel), consumer.channel?.title),
             (details?.connectionName.map(ObjectRef.connection), consumer.client),
         ]
-        for case (let ref?, let name) in links {
-            lines.append(.row("\(ref.noun) \(name ?? ref.name)", .text, Link(opens: ref)))
+        for case (let ref?, let title) in links {
+            lines.append(.row("\(ref.noun) \(title ?? ref.name)", .text, Link(opens: ref)))
         }
     }
 

@@ -15,9 +15,10 @@ package struct ConsumersPanel: ListPanel {
         ConsumerRows.columns, items: { $0.monitor[.consumers] }, ref: { $0.ref }, unlisted: { _ in nil },
         rows: { consumers, state in
             consumers.map { listedConsumer in
-                var consumer = listedConsumer.withQueueClock(state.monitor.history)
+                var consumer = listedConsumer.extendingAckWait(from: state.monitor.history)
                 let clientProblems =
                     consumer.info.channelDetails?.connectionName.map { state.problems[.connection($0)] } ?? []
+                // Of the client's problems, keep those that it causes as a consumer of this queue.
                 let problems = clientProblems.filter {
                     $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
                 }
@@ -53,8 +54,10 @@ package struct ConsumersPanel: ListPanel {
     }
 
     package static func clients(_ state: any PanelContext) -> [Client] {
-        let details = state.list.target.flatMap { consumer($0, state.monitor) }?.info.channelDetails
-        return details.flatMap(Client.init).map { [$0] } ?? []
+        guard let ref = state.list.target, let details = consumer(ref, state.monitor)?.info.channelDetails,
+            let client = Client(details)
+        else { return [] }
+        return [client]
     }
 
     /// The queue of a listed consumer.
@@ -64,5 +67,5 @@ package struct ConsumersPanel: ListPanel {
 }
 
 private func consumer(_ ref: ObjectRef, _ monitor: MonitorState) -> ListedConsumer? {
-    monitor[.consumers].value?.items.first { $0.id == ref.id }?.withQueueClock(monitor.history)
+    monitor[.consumers].value?.items.first { $0.id == ref.id }?.extendingAckWait(from: monitor.history)
 }

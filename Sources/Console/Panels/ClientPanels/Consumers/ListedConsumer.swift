@@ -54,7 +54,7 @@ struct ListedConsumer: Sendable {
     /// Returns a copy with a better estimate of ``ackWait``. If the wait began before the channel was first polled, it
     /// is extended back to the last ack on the consumer's queue. The queue's history can be longer, because queues are
     /// polled on every panel, but consumers only on the Consumers panel.
-    func withQueueClock(_ history: History) -> ListedConsumer {
+    func extendingAckWait(from history: History) -> ListedConsumer {
         guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue) else { return self }
         guard let newestPoint = points.last, let lastAckTime = points.lastAckTime else { return self }
         let queueReportsRates = newestPoint.ack != nil || newestPoint.deliver != nil
@@ -64,7 +64,8 @@ struct ListedConsumer: Sendable {
         return consumer
     }
 
-    /// Sets ``ackWait`` from the ack counter now and at the previous poll.
+    /// Sets ``ackWait``. The wait of the `previous` poll continues if the ack counter has not moved, and otherwise a
+    /// new wait starts. It stays nil for a consumer that owes no ack, or whose channel has no statistics.
     mutating func measureAckWait(previous: ListedConsumer?, at now: Duration) {
         guard info.ackRequired != false, let stats = channel?.messageStats, (unacked ?? 0) > 0 else { return }
         // RabbitMQ leaves out the counter of an event that never happened.
@@ -73,7 +74,8 @@ struct ListedConsumer: Sendable {
             wait.length = now - wait.since
             ackWait = wait
         } else {
-            ackWait = AckWait(acks: acks, since: now, isLowerBound: previous?.channel == nil)
+            let isFirstPollOfChannel = previous?.channel == nil
+            ackWait = AckWait(acks: acks, since: now, isLowerBound: isFirstPollOfChannel)
         }
     }
 }
@@ -98,6 +100,7 @@ extension PolledList<Page<ListedConsumer>> {
         fetch: { endpoint, vhost throws(EndpointError) in try await fetchConsumers(endpoint, vhost: vhost) },
         receive: { page, previous, history, now in
             page.measureAckWaits(previous: previous, at: now)
+            // Consumers may share a channel, so record each channel only once for the charts.
             let channels = Dictionary(grouping: page.items.compactMap(\.channel), by: \.name)
             history.record(channels: channels.values.compactMap(\.first).sorted { $0.name < $1.name }, at: now)
         })
@@ -126,18 +129,18 @@ extension Page<ListedConsumer> {
     init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
         let channelsByName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
         var linkCounts: [ConsumerInfo: Int] = [:]
-        let items = consumers.prefix(PolledList.maxConsumers).map { info in
+        let items = consumers.prefix(PolledList.maxConsumers).map { info -> ListedConsumer in
             let name = info.channelDetails?.name
-            defer { if info.isLink { linkCounts[info, default: 0] += 1 } }
-            return ListedConsumer(
-                info, channel: name.flatMap { channelsByName[$0] }, twin: linkCounts[info] ?? 0)
+            let identicalLinksBefore = linkCounts[info] ?? 0
+            if info.isLink { linkCounts[info] = identicalLinksBefore + 1 }
+            return ListedConsumer(info, channel: name.flatMap { channelsByName[$0] }, twin: identicalLinksBefore)
         }
         self.init(
             items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.maxConsumers,
             filteredCount: consumers.count, totalCount: consumers.count)
     }
 
-    /// Compares each consumer with the same consumer at the previous poll.
+    /// Updates how long each consumer has gone without an ack, by comparing it with the previous poll.
     mutating func measureAckWaits(previous: Page<ListedConsumer>?, at now: Duration) {
         let previousByID = Dictionary(
             (previous?.items ?? []).map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })

@@ -12,12 +12,14 @@ import WarrenTerminal
 /// results or the evidence for each node's state.
 enum ClusterStrip {
     /// The minimum number of rows that the strip must leave for the timeline below it.
-    private static let minRest = 11
+    private static let minTimelineRows = 11
     /// The narrowest and the widest column of the matrix.
     private static let cellWidths = 9...18
-    private static let answerWidth = 16
+    /// The width of the matrix's REACHABLE column, which shows whether each node answers this console.
+    private static let heartbeatWidth = 16
     /// The minimum panel height, in rows, at which the strip is shown even if all nodes are running.
     private static let tallPanelRows = 32
+    /// The minimum panel width, in columns, at which the strip is shown.
     private static let minColumns = 60
     /// The columns that the second box needs beside the matrix.
     private static let minSideColumns = 56
@@ -33,32 +35,35 @@ enum ClusterStrip {
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
         let cluster = state.monitor.cluster
         let probe = state.monitor.probe
+        // Count the rows under status lines too, so that a status line does not make the strip disappear.
         let rows = size.rows + state.coveredRows
         let isNeeded = rows >= tallPanelRows || cluster.nodes.contains { $0.state != .running }
         let showsCluster = cluster.isAsked && cluster.nodes.count > 1 && isNeeded
         guard probe != nil || showsCluster, size.columns >= minColumns else { return 0 }
         // One row for each node, and four for the borders, the heading and the summary line.
         let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
-        return rows - height >= minRest ? height : 0
+        return rows - height >= minTimelineRows ? height : 0
     }
 
+    /// Draws the connectivity matrix on the left, and the probe or the evidence on the right. If only one box fits, a
+    /// probe takes precedence over the matrix, and the matrix over the evidence.
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let cluster = state.monitor.cluster
         let size = canvas.size
-        let preferredMatrixWidth = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
+        let preferredMatrixWidth = 4 + heartbeatWidth + cellWidth(state) * (cluster.nodes.count + 1)
         let hasRoomForBoth = size.columns - preferredMatrixWidth >= minSideColumns
         let matrixFits = cluster.isAsked && preferredMatrixWidth <= size.columns
         let probeTakesAllRoom = state.monitor.probe != nil && !hasRoomForBoth
         let hasMatrix = matrixFits && !probeTakesAllRoom
         let matrixWidth = hasRoomForBoth ? preferredMatrixWidth : size.columns
-        let split = hasMatrix ? matrixWidth : 0
+        let sideColumn = hasMatrix ? matrixWidth : 0
         if hasMatrix {
-            canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
+            canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: sideColumn, rows: size.rows)) {
                 drawMatrix(cluster, state, &$0)
             }
         }
-        guard split < size.columns else { return }
-        let sideArea = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
+        guard sideColumn < size.columns else { return }
+        let sideArea = Rect(column: sideColumn, row: 0, columns: size.columns - sideColumn, rows: size.rows)
         drawProbeOrEvidence(state, in: sideArea, &canvas)
     }
 
@@ -80,14 +85,12 @@ enum ClusterStrip {
         }
     }
 
-    private static func put(_ text: String, _ role: ThemeRole, _ column: Int, _ row: Int, _ canvas: inout Canvas) {
-        canvas.put([(text, role)], column: column, row: row, end: canvas.size.columns)
-    }
-
+    /// Draws a row for each node: whether it answers this console, and whether it reaches each of the other nodes. The
+    /// last row sums up the cluster's state.
     private static func drawMatrix(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = state.nodeNames
         let columnWidth = cellWidth(state)
-        let firstPeerColumn = columnWidth + answerWidth
+        let firstPeerColumn = columnWidth + heartbeatWidth
         canvas.put("REACHABLE", .header, column: columnWidth, row: 0)
         for (index, node) in cluster.nodes.enumerated() {
             let name = TextWidth.cutMiddle(names.fit(node.name, 0), columnWidth - 1)
@@ -100,13 +103,12 @@ enum ClusterStrip {
                 let reachesOther = contact?.reaches[other.name]
                 let reachText = reachesOther.map { $0 ? "yes" : "no" } ?? Figures.notProvided
                 let word = other.name == node.name ? "·" : reachText
-                canvas.put(
-                    word, reachesOther.map { $0 ? .good : .critical } ?? .dim,
-                    column: firstPeerColumn + column * columnWidth, row: index + 1)
+                let reachRole: ThemeRole = reachesOther.map { $0 ? .good : .critical } ?? .dim
+                canvas.put(word, reachRole, column: firstPeerColumn + column * columnWidth, row: index + 1)
             }
         }
         let (text, role) = summary(cluster)
-        put(names.fit(text, 0), role, 0, canvas.size.rows - 1, &canvas)
+        canvas.put([(names.fit(text, 0), role)], column: 0, row: canvas.size.rows - 1, end: canvas.size.columns)
     }
 
     /// Whether the node answers this console, and how fast.
@@ -119,6 +121,7 @@ enum ClusterStrip {
         }
     }
 
+    /// The line under the matrix: the most serious connectivity problem, or else how many nodes are serving.
     private static func summary(_ cluster: Cluster) -> (String, ThemeRole) {
         if let partition = cluster.partition { return ("Partition: " + partition, .critical) }
         if let ends = cluster.cutLinks.first?.between {
@@ -127,9 +130,9 @@ enum ClusterStrip {
         if cluster.isOutOfContact { return ("No node answers", .critical) }
         let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
-        // A majority is more than half of the nodes.
-        return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
-            ? ("\(count): a majority", .dim) : (count, .warning)
+        // If some nodes are in an unknown or degraded state, a majority may be neither ruled out nor certain.
+        let hasMajority = cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
+        return hasMajority ? ("\(count): a majority", .dim) : (count, .warning)
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
@@ -140,25 +143,27 @@ enum ClusterStrip {
         let texts = evidenceTexts(cluster, state)
         var row = 0
         for (text, role) in texts where row < canvas.size.rows {
-            let words = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
-            words.draw(in: Rect(canvas.size).below(row), &canvas)
-            row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
+            let paragraph = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
+            paragraph.draw(in: Rect(canvas.size).below(row), &canvas)
+            row += paragraph.lines(width: canvas.size.columns, limit: canvas.size.rows).count
         }
     }
 
+    /// The paragraphs of the Evidence box: why each troubled node is thought to be in its state, and then which nodes
+    /// are healthy.
     private static func evidenceTexts(_ cluster: Cluster, _ state: any PanelContext) -> [Phrase] {
         let troubledNodes = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
         var texts: [Phrase] = troubledNodes.map {
             ("\(state.stateSummary(of: $0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
-        for (isAsked, words) in [
-            (true, "Reachable: "), (false, "Reported only by their peers, because their addresses are unknown: "),
-        ] {
-            let names = cluster.nodes.filter {
-                !troubledNodes.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
-            }.map(\.name)
-            if !names.isEmpty { texts.append((words + names.joined(separator: ", ") + ".", isAsked ? .good : .dim)) }
+        let healthyNames = cluster.nodes.filter { !troubledNodes.contains($0) }.map(\.name)
+        let askedNames = healthyNames.filter { cluster.contacts[$0]?.heartbeat != nil }
+        let unaskedNames = healthyNames.filter { cluster.contacts[$0]?.heartbeat == nil }
+        if !askedNames.isEmpty { texts.append(("Reachable: \(askedNames.joined(separator: ", ")).", .good)) }
+        if !unaskedNames.isEmpty {
+            let names = unaskedNames.joined(separator: ", ")
+            texts.append(("Reported only by their peers, because their addresses are unknown: \(names).", .dim))
         }
         if !state.monitor.hasMemberReports, troubledNodes.isEmpty {
             texts.append(("No quorum queue reports its members, so a partition takes longer to show.", .dim))
@@ -166,12 +171,15 @@ enum ClusterStrip {
         return texts
     }
 
+    /// Draws a row for each node of the probe: a chart of when its publishes were confirmed, and its longest outage.
+    /// The probe's totals follow.
     private static func drawProbe(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
         guard !probe.nodes.isEmpty else {
-            let text = probe.failure.map { "The probe did not start: \($0)" }
-            return FailoverView.put(
-                text ?? (probe.hasEnded ? "Stopped before it started." : "Declaring its queues …"),
-                text == nil ? .dim : .critical, &canvas)
+            if let failure = probe.failure {
+                return FailoverView.put("The probe did not start: \(failure)", .critical, &canvas)
+            }
+            let text = probe.hasEnded ? "Stopped before it started." : "Declaring its queues …"
+            return FailoverView.put(text, .dim, &canvas)
         }
         let size = canvas.size
         let names = state.nodeNames
@@ -181,6 +189,7 @@ enum ClusterStrip {
         let lastOutageStart = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
         let cellMilliseconds =
             [1_000.0, 2_000, 5_000].first { probe.end - lastOutageStart < $0 * Double(cellCount - 2) } ?? 1_000
+        // The time at which a cell begins, in milliseconds. The last cell contains the probe's latest time.
         func cellStart(_ index: Int) -> Double {
             ((probe.end / cellMilliseconds).rounded(.up) - Double(cellCount - index)) * cellMilliseconds
         }
@@ -233,14 +242,18 @@ enum ClusterStrip {
 }
 
 extension ProbeReading.Line {
-    /// The current outage, or else the longest one, in milliseconds.
+    /// The outage that is still under way at the time `end`, or else the longest one; nil if there was none. Times are
+    /// in milliseconds.
     func shownOutage(until end: Double) -> (length: Double, isOver: Bool)? {
         if let lastOutage = outages.last, lastOutage.to == nil { return (end - lastOutage.from, false) }
-        return outages.compactMap { outage in outage.to.map { $0 - outage.from } }.max().map { ($0, true) }
+        let lengths = outages.compactMap { outage in outage.to.map { $0 - outage.from } }
+        guard let longest = lengths.max() else { return nil }
+        return (longest, true)
     }
 }
 
 extension MonitorState {
+    /// Whether any polled queue reports the state of its members.
     fileprivate var hasMemberReports: Bool { leadership.value?.contains { !$0.replicas.isEmpty } == true }
 }
 
@@ -250,14 +263,14 @@ extension PanelContext {
     /// other. Nil at any other time.
     package var heldListsNote: String? {
         guard monitor.cluster.hasHangingLists || monitor.cluster.isDivided else { return nil }
-        let age = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""
-        let depths = monitor.depthsReadAt.map {
+        let ageNote = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""
+        let depthsNote = monitor.depthsReadAt.map {
             " Depths come from Prometheus, \(Figures.wholeAge(max(.zero, viewedAt - $0))) old."
         }
         guard monitor.cluster.hasHangingLists else {
             return
-                "The nodes behind this address disagree and lists are not refreshed\(age). Connect to one node."
+                "The nodes behind this address disagree and lists are not refreshed\(ageNote). Connect to one node."
         }
-        return "RabbitMQ does not return lists while it waits for a node\(age).\(depths ?? "")"
+        return "RabbitMQ does not return lists while it waits for a node\(ageNote).\(depthsNote ?? "")"
     }
 }

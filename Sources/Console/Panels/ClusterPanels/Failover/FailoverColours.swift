@@ -5,7 +5,8 @@ import WarrenMonitor
 import WarrenReports
 
 extension FailoverWords {
-    /// The word and colour for a node's state, shown at the right end of its lane (its row in the timeline).
+    /// The word and colour for a node's state, shown at the right end of its lane (its row in the timeline). A running
+    /// node shows its role in the selected queue. `hasFocus` says whether there is such a queue.
     static func lane(_ lane: NodeLane, hasFocus: Bool) -> (String, ThemeRole) {
         switch lane.state {
         case .crashed, .down: return ("down", .critical)
@@ -30,7 +31,7 @@ extension FailoverWords {
 }
 
 extension NodeLane.Phase {
-    /// How a cell of a lane looks.
+    /// The character and colour of a lane's cell in this phase.
     var look: (sign: Character, role: ThemeRole) {
         switch self {
         case .leader: ("█", .good)
@@ -58,12 +59,14 @@ extension FailoverTimeline.QueueLine {
         }
     }
 
+    /// The colour of the queue's leadership status: good if it has kept a leader, critical if it is known to have none
+    /// now and the gap is not a brief one, and otherwise a warning.
     var leadershipRole: ThemeRole {
         let hasNoLeader = leader == nil && !isLeaderUnknown
-        guard let time = leaderlessTime else {
+        guard let leaderlessTime else {
             if leader != nil { return .good }
             return hasNoLeader ? .critical : .warning
         }
-        return hasNoLeader && time.least >= Self.criticalLeaderlessMilliseconds ? .critical : .warning
+        return hasNoLeader && leaderlessTime.least >= Self.criticalLeaderlessMilliseconds ? .critical : .warning
     }
 }

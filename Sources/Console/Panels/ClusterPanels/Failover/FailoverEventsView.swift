@@ -16,17 +16,17 @@ enum FailoverEventsView {
                 key: state.isSnapshot ? nil : state.keyName(of: .nextPane), isFocused: state.failover.part == .events)
             box.drawBorder(in: area, &canvas)
         }
-        let note = aftermath(state, in: layout.events)
-        let list = layout.events.top(layout.events.rows - note.count)
-        if list.rows > 0 { canvas.draw(in: list) { draw(timeline, state, &$0) } }
-        for (row, line) in zip(list.endRow..., note) {
+        let noteLines = aftermath(state, in: layout.events)
+        let list = layout.events.top(layout.events.rows - noteLines.count)
+        if list.rows > 0 { canvas.draw(in: list) { drawList(timeline, state, &$0) } }
+        for (row, line) in zip(list.endRow..., noteLines) {
             canvas.put(
                 line, state.monitor.aftermath.findings.isEmpty ? .good : .warning, column: list.column + 1, row: row)
         }
     }
 
-    /// The lines under the events that compare the present with the time before the incident. They take at most half
-    /// the rows.
+    /// The wrapped lines of the note under the events, which compares the present with the time before the incident.
+    /// They take at most half the rows of `area`, and end in "…" if the note is cut short.
     static func aftermath(_ state: any PanelContext, in area: Rect) -> [String] {
         guard let text = state.monitor.aftermath.text, area.rows > 0, area.columns > 2 else { return [] }
         let limit = max(1, area.rows / 2)
@@ -35,7 +35,9 @@ enum FailoverEventsView {
         return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", area.columns - 2)]
     }
 
-    private static func draw(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
+    /// Draws as many events as fit. The list scrolls only while it has the focus. Without the focus, a long list around
+    /// an incident shows its beginning and its end.
+    private static func drawList(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
         let height = canvas.size.rows
         let events = timeline.events
         guard !events.isEmpty else {
@@ -50,13 +52,15 @@ enum FailoverEventsView {
         let top = hasFocus ? state.failover.firstVisibleIndex(of: events, height: height) : 0
         let hiddenCount = events.count - top - height
         for (row, event) in events.dropFirst(top).prefix(height).enumerated() {
-            if row == height - 1, hiddenCount > 0, selectedIndex != top + row {
+            let isSelected = selectedIndex == top + row
+            let isLastRow = row == height - 1
+            if isLastRow, hiddenCount > 0, !isSelected {
                 // This note takes the last row, so it hides one more event.
                 let word = timeline.isLive ? "earlier" : "more"
                 canvas.put("  … and \(hiddenCount + 1) \(word)", .dim, column: 1, row: row)
                 continue
             }
-            draw(event, timeline, state, isSelected: selectedIndex == top + row, row: row, &canvas)
+            drawEvent(event, timeline, state, isSelected: isSelected, row: row, &canvas)
         }
     }
 
@@ -70,10 +74,10 @@ enum FailoverEventsView {
         let leadingCount = hasMiddleRow ? (rows.count - 1) / 2 : 0
         let trailingCount = hasMiddleRow ? rows.count - 1 - leadingCount : rows.count
         for (event, row) in zip(events.prefix(leadingCount), rows) {
-            draw(event, timeline, state, isSelected: false, row: row, &canvas)
+            drawEvent(event, timeline, state, isSelected: false, row: row, &canvas)
         }
         for (event, row) in zip(events.suffix(trailingCount), rows.suffix(trailingCount)) {
-            draw(event, timeline, state, isSelected: false, row: row, &canvas)
+            drawEvent(event, timeline, state, isSelected: false, row: row, &canvas)
         }
         guard hasMiddleRow else { return }
         canvas.put(
@@ -81,12 +85,14 @@ enum FailoverEventsView {
             row: rows.lowerBound + leadingCount)
     }
 
-    private static func draw(
+    /// Draws one event in three columns: its time, its node or queue, and what happened.
+    private static func drawEvent(
         _ event: FailoverTimeline.EventLine, _ timeline: FailoverTimeline, _ state: any PanelContext, isSelected: Bool,
         row: Int, _ canvas: inout Canvas
     ) {
         let width = canvas.size.columns
         let isNarrow = width < 60
+        // A narrow list has no room for the "by" that marks the time of an event that was found by polling.
         let offset =
             isNarrow
             ? FailoverWords.offset(event.offset, precision: timeline.precision)
@@ -100,7 +106,8 @@ enum FailoverEventsView {
             TextWidth.cutMiddle(names.fit(event.subject, subjectWidth), subjectWidth), .text, column: subjectColumn,
             row: row)
         let textColumn = subjectColumn + subjectWidth + 1
-        let injectorNote = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
+        let injector = width >= 100 ? state.injector(of: event.event) : nil
+        let injectorNote = injector.map { " (\($0))" } ?? ""
         let textWidth = max(1, width - textColumn - 1)
         canvas.put(
             TextWidth.cutEnd(names.fit(event.text + injectorNote, textWidth), textWidth), event.event.level.role,

@@ -11,9 +11,13 @@ import WarrenTerminal
 struct FailoverLayout: Hashable, Sendable {
     let summary: Rect?
     let timelineBox: Rect?
+    /// The row of the headline.
     let header: Int
+    /// The row of the time axis.
     let ruler: Int?
+    /// The rows of the nodes, one for each.
     let lanes: Range<Int>
+    /// The row of the heading above the queues.
     let queueHead: Int?
     let queues: Range<Int>
     /// The height of each queue's bar chart, in rows.
@@ -34,7 +38,14 @@ struct FailoverLayout: Hashable, Sendable {
     private static let maxQueueHeight = 9
     private static let summaryHeight = 5
 
-    /// - Parameter covered: The rows under `size` that status lines have taken.
+    /// Shares the rows among the parts in order of priority, and then places the parts from top to bottom.
+    ///
+    /// - Parameters:
+    ///   - size: The size of the area to fill.
+    ///   - covered: The number of further rows below that area which status lines have taken.
+    ///   - nodes: The number of nodes.
+    ///   - queueCount: The number of queues to show.
+    ///   - hasBars: Whether confirms are measured, so that spare rows can make the bar charts taller.
     init(_ size: Size, covered: Int = 0, nodes: Int, queues queueCount: Int, hasBars: Bool = true) {
         let columns = size.columns
         var rowsLeft = size.rows + covered
@@ -49,12 +60,13 @@ struct FailoverLayout: Hashable, Sendable {
         }
         let summaryRows = allot(isLarge ? Self.summaryHeight : 0)
         let headerRows = allot(1)
-        var safeRows = allot(isLarge ? 0 : 1)
+        var safetyNoteRows = allot(isLarge ? 0 : 1)
         var queueRows = allot(min(3, queueCount))
-        safeRows += allot(isLarge ? 0 : safetyNoteHeight - 1)
+        safetyNoteRows += allot(isLarge ? 0 : safetyNoteHeight - 1)
         // The lower border of the timeline, and both borders of the events.
         _ = allot(isBoxed ? 3 : 0)
         var eventRows = allot(isBoxed ? 1 : 0)
+        // Either every node gets a lane, or none does.
         let laneRows = rowsLeft >= nodes ? allot(nodes) : 0
         let rulerRows = laneRows > 0 ? allot(1) : 0
         eventRows += allot(2 - eventRows)
@@ -71,30 +83,30 @@ struct FailoverLayout: Hashable, Sendable {
 
         var row = 0
         // Returns the next `count` rows. The calls below place the parts from top to bottom.
-        func next(_ count: Int) -> Range<Int> {
+        func nextRows(_ count: Int) -> Range<Int> {
             defer { row += count }
             return row..<row + count
         }
         func area(_ rows: Range<Int>, from startColumn: Int = 0, to end: Int = columns) -> Rect {
             Rect(column: startColumn, row: rows.lowerBound, columns: end - startColumn, rows: rows.count)
         }
-        summary = isLarge ? area(next(summaryRows)) : nil
-        let top = next(headerRows).lowerBound
+        summary = isLarge ? area(nextRows(summaryRows)) : nil
+        let top = nextRows(headerRows).lowerBound
         header = top
-        ruler = rulerRows > 0 ? next(1).lowerBound : nil
-        lanes = next(laneRows)
-        queueHead = headRows > 0 ? next(1).lowerBound : nil
-        queues = next(queueRows * queueHeight)
+        ruler = rulerRows > 0 ? nextRows(1).lowerBound : nil
+        lanes = nextRows(laneRows)
+        queueHead = headRows > 0 ? nextRows(1).lowerBound : nil
+        queues = nextRows(queueRows * queueHeight)
         let margin = isBoxed ? 2 : 1
-        safetyNote = area(next(safeRows), from: margin, to: columns - margin)
-        timelineBox = isBoxed ? area(top..<next(1).upperBound) : nil
-        let lowerRows = next(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
+        safetyNote = area(nextRows(safetyNoteRows), from: margin, to: columns - margin)
+        timelineBox = isBoxed ? area(top..<nextRows(1).upperBound) : nil
+        let lowerRows = nextRows(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
         let replicasWidth = 30 + 11 * nodes
         let showsReplicas = isLarge && nodes > 0 && columns - replicasWidth >= 96
-        let split = showsReplicas ? columns - replicasWidth : columns
-        eventsBox = isBoxed && lowerRows.count > 2 ? area(lowerRows, to: split) : nil
+        let replicasColumn = showsReplicas ? columns - replicasWidth : columns
+        eventsBox = isBoxed && lowerRows.count > 2 ? area(lowerRows, to: replicasColumn) : nil
         events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lowerRows)
-        replicas = split < columns ? area(lowerRows, from: split) : nil
+        replicas = replicasColumn < columns ? area(lowerRows, from: replicasColumn) : nil
 
         let labelWidth = Self.labelWidth(in: columns)
         let wordWidth = Self.wordWidth(in: columns)

@@ -12,6 +12,7 @@ import WarrenTerminal
 extension PanelContext {
     package var failover: FailoverPanel { self[FailoverPanel.self] }
 
+    /// The timeline with as many cells as fit in a panel of this size.
     func failoverTimeline(_ size: Size) -> FailoverTimeline {
         failover.timeline(monitor, width: FailoverView.cellCount(size))
     }
@@ -19,13 +20,14 @@ extension PanelContext {
     /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
     package func stateSummary(of node: ClusterNode) -> String {
         let log = monitor.clusterLog
-        let name = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
-        guard let since = node.since, node.state != .running else { return name }
-        guard log.isPolled else { return "\(name) \(Figures.age(Duration(recorded: log.now - since)))" }
+        let nameAndState = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
+        guard let since = node.since, node.state != .running else { return nameAndState }
+        guard log.isPolled else { return "\(nameAndState) \(Figures.age(Duration(recorded: log.now - since)))" }
         // The state changed between two polls. Its age counts as exact if they were close together.
         let maxUncertaintyMilliseconds = 3_000.0
         let isExact = node.notBefore.map { since - $0 < maxUncertaintyMilliseconds } == true
-        return "\(name) \(isExact ? "" : ">")\(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
+        let age = Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since)))
+        return "\(nameAndState) \(isExact ? "" : ">")\(age)"
     }
 
     // MARK: Faults
@@ -46,7 +48,7 @@ extension PanelContext {
         return monitor.clusterLog.queues.first { $0.id == id }?.leader
     }
 
-    /// Asks for confirmation of the action that repairs a node.
+    /// Asks the user to confirm the repair that a node needs: resuming it, healing its links, or restarting it.
     func repair() -> [PanelEffect] {
         let nodes = monitor.cluster.nodes
         let links = (monitor.faults.value?.links ?? []).filter(\.isCutOrSlow)
@@ -70,8 +72,10 @@ extension PanelContext {
         }
     }
 
-    /// Opens the Failover panel when the user confirms a fault. The panel never opens by itself: it would receive keys
-    /// that were typed for another panel.
+    /// The effects to run when a fault is sent: remember its nodes, and open the Failover panel. A repair has none.
+    ///
+    /// The panel opens by itself only in response to the user's own fault. Otherwise it would receive keys that were
+    /// typed for another panel.
     func showFailover(before fault: Fault) -> [PanelEffect] {
         guard !fault.isRepair else { return [] }
         return [FailoverPanel.change { $0.faultedNodes.formUnion(fault.nodes) }]
@@ -79,9 +83,10 @@ extension PanelContext {
     }
 
     /// Describes an incident by the queues that it affected, or by its node if no watched queue was affected.
-    fileprivate func words(of incident: Incident) -> String {
+    fileprivate func describe(_ incident: Incident) -> String {
         let queueEvents = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
-        func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
+        // Names the first queue that had this kind of event, and counts the others; nil if there is none.
+        func affectedQueues(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
             var names: [String] = []
             for event in queueEvents where event.kind == kind && !names.contains(event.subject) {
                 names.append(event.subject)
@@ -91,17 +96,18 @@ extension PanelContext {
                 names.count == 1 ? firstName : "\(firstName) and \((names.count - 1).counting("other watched queue"))"
             return (text, names.count)
         }
-        if let leaderlessQueues = names(.leaderLost) {
+        if let leaderlessQueues = affectedQueues(.leaderLost) {
             return "\(leaderlessQueues.text) lost \(leaderlessQueues.count == 1 ? "its leader" : "their leaders")"
         }
-        if let downQueues = names(.unavailable) {
+        if let downQueues = affectedQueues(.unavailable) {
             return "\(downQueues.text) \(downQueues.count == 1 ? "is" : "are") down along with \(incident.cause.node)"
         }
-        let state = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
-        return "\(incident.cause.subject) \(incident.verb(state))"
+        let nodeState = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
+        return "\(incident.cause.subject) \(incident.verb(nodeState))"
     }
 
-    /// "by you" or "on purpose" for an event that a fault caused; nil for any other event.
+    /// Says who injected the fault that caused an event: "by you" if this console has injected a fault into its node,
+    /// and otherwise "on purpose". Nil if no fault caused the event.
     func injector(of event: ClusterTimeline.Event) -> String? {
         guard event.isInjected else { return nil }
         return failover.faultedNodes.contains(event.node) ? "by you" : "on purpose"
@@ -110,17 +116,18 @@ extension PanelContext {
 }
 
 extension FailoverPanel {
-    /// Announces an incident in a status message, unless the Failover panel is open.
+    /// Announces a new incident in a status message and keeps that message up to date. While the Failover panel is
+    /// open, it announces nothing and removes the message.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let newestIncident = state.monitor.clusterLog.incidents.last
+        let newestIncidentAt = newestIncident?.at ?? -.infinity
         guard let lastAnnouncedAt = announcedIncidentAt else {
-            if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newestIncident?.at ?? -.infinity }
+            // Incidents in the first data happened before the console started, so they count as announced.
+            if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newestIncidentAt }
             return []
         }
         // An earlier time than the announced one means that the recording and its clock have restarted.
-        if (newestIncident?.at ?? -.infinity) < lastAnnouncedAt {
-            announcedIncidentAt = newestIncident?.at ?? -.infinity
-        }
+        if newestIncidentAt < lastAnnouncedAt { announcedIncidentAt = newestIncidentAt }
         // The consequences of a node's incident arrive in later answers: update the status message while it is on the
         // screen.
         let isStatusShown = incidentStatus != nil && state.status == incidentStatus
@@ -132,39 +139,47 @@ extension FailoverPanel {
             incidentStatus = nil
             return isStatusShown ? [.status(nil)] : []
         }
-        let summary = state.nodeNames.fit(state.words(of: newestIncident), 60)
+        let summary = state.nodeNames.fit(state.describe(newestIncident), 60)
         incidentStatus = StatusMessage(outcome: .failed, text: "\(summary): press \(state.keyName(opening: .failover))")
         return incidentStatus == state.status ? [] : [.status(incidentStatus)]
     }
 
+    /// Handles the keys that move the selection, switch between the queues and the events, and scroll or pause the
+    /// timeline. Returns nil to let an action run as usual.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         switch action {
         case .up, .down, .pageUp, .pageDown, .first, .last: move(action, state)
         case .nextPane, .previousPane: part = part == .queues ? .events : .queues
-        case .back where part == .events && !state.hasWaitingBulk && !state.showsPast: part = .queues
+        case .back where part == .events && !state.hasWaitingBulk && !state.showsPast:
+            // Stopping a bulk change and leaving the past use the same key, and take precedence.
+            part = .queues
         case .open where part == .events: return openEvent(state)
         case .past, .future, .pause:
-            return state.showsPast || state.monitor.isPaused ? nil : [.note(turnTimeline(action, state))]
+            // While the whole console is paused or shows the past, these keys keep their usual meaning.
+            if state.showsPast || state.monitor.isPaused { return nil }
+            return [.note(pauseOrScrollTimeline(action, state))]
         default: return nil
         }
         return []
     }
 
+    /// Moves the selection for an arrow or page key. The size of a page is the height of the list of events.
     private mutating func move(_ action: Action, _ state: any PanelContext) {
         let timeline = state.failoverTimeline(state.panelSize)
         let rows = FailoverView.shownRows(rows(state.monitor), state)
-        let area = FailoverView.layout(state, FailoverView.body(state, state.panelSize).size, timeline, rows.count)
-            .events
-        let height = area.rows - FailoverEventsView.aftermath(state, in: area).count
+        let bodySize = FailoverView.body(state, state.panelSize).size
+        let eventsArea = FailoverView.layout(state, bodySize, timeline, queueCount: rows.count).events
+        let height = eventsArea.rows - FailoverEventsView.aftermath(state, in: eventsArea).count
         // The page keys always scroll the events, because there are too few queues to page through.
         if action == .pageUp || action == .pageDown { part = .events }
         move(by: action.step?.lines(height: height) ?? 0, state.monitor, events: timeline.events, height: height)
     }
 
     /// Pauses or resumes the timeline, or scrolls it back or forward in time. Returns the status message.
-    private mutating func turnTimeline(_ action: Action, _ state: any PanelContext) -> String {
+    private mutating func pauseOrScrollTimeline(_ action: Action, _ state: any PanelContext) -> String {
         let keys =
-            "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, \(state.keyName(of: .pause)) live"
+            "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, "
+            + "\(state.keyName(of: .pause)) live"
         if action == .pause {
             let isFrozen = toggleFrozen(state.monitor)
             return isFrozen ? "Paused. \(keys)" : "Live again"

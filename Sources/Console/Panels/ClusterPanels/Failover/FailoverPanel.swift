@@ -19,18 +19,18 @@ package struct FailoverPanel: BackgroundPanel {
 
     package init() {}
 
+    /// The age of the broker's own timeline, or of the polled queue leaders if the broker records no timeline.
     package static func freshness(_ state: any PanelContext) -> Freshness {
         let monitor = state.monitor
-        var freshness =
-            monitor.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
+        var freshness = monitor.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
         // The panel shows the error itself.
         freshness.error = nil
         return freshness
     }
 
     package static func refusal(_ state: any PanelContext) -> EndpointError? {
-        state.monitor.recordsTimeline
-            ? state.monitor.timeline.refusal : state.monitor.listedNodes.refusal ?? state.monitor.leadership.refusal
+        if state.monitor.recordsTimeline { return state.monitor.timeline.refusal }
+        return state.monitor.listedNodes.refusal ?? state.monitor.leadership.refusal
     }
 
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
@@ -49,8 +49,8 @@ package struct FailoverPanel: BackgroundPanel {
 
     package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
         guard !state.showsPast else { return updateForPast(state.monitor) }
-        let isAtRest = state.panel == .failover && state.dialog == nil && part == .queues
-        update(state.monitor, at: state.now, isAtRest: isAtRest)
+        let isUserIdle = state.panel == .failover && state.dialog == nil && part == .queues
+        update(state.monitor, at: state.now, isUserIdle: isUserIdle)
     }
 
     /// The part in which the arrow keys move.
@@ -93,15 +93,16 @@ package struct FailoverPanel: BackgroundPanel {
     /// The selected queue: the lanes show its leader and followers.
     package private(set) var selection: QueueID?
     /// The event that is selected; nil for the first.
-    private var event: ClusterTimeline.Event?
+    private var selectedEvent: ClusterTimeline.Event?
+    /// The index of the first visible event.
     private var eventsTop = 0
 
     package private(set) var frozen: Frozen?
     /// The time of the incident that the user has dismissed in order to return to live data.
     private var dismissedIncidentAt: Double?
-    /// The countdown until the panel returns to live data. `change` is the time of the newest incident or repair, and
+    /// The countdown until the panel returns to live data. `changeAt` is the time of the newest incident or repair, and
     /// `since` is when the countdown of ``holdTime`` was last restarted.
-    private var rest: (change: Double, since: Duration)?
+    private var countdown: (changeAt: Double, since: Duration)?
     /// Whether the newest incident or repair has been shown for ``holdTime``.
     private var hasExpired = false
 
@@ -109,24 +110,25 @@ package struct FailoverPanel: BackgroundPanel {
     package func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
     /// The incident to draw if the timeline is not frozen: the newest one. Nil if it was dismissed or has expired.
-    private func dueIncident(_ recording: ClusterLog) -> Incident? {
+    private func incidentToShow(_ recording: ClusterLog) -> Incident? {
         guard let incident = recording.incidents.last else { return nil }
         let wasDismissed = incident.at == dismissedIncidentAt
         return wasDismissed || hasExpired ? nil : incident
     }
 
-    /// The time until live data returns by itself; nil if the user has chosen what is shown.
+    /// The time until live data returns by itself; nil if no countdown runs, or the user has chosen what is shown.
     func timeUntilLive(at now: Duration) -> Duration? {
-        guard frozen?.isAutomatic != false, let rest else { return nil }
-        return max(.zero, Self.holdTime - (now - rest.since))
+        let isFrozenByUser = frozen?.isAutomatic == false
+        guard !isFrozenByUser, let countdown else { return nil }
+        return max(.zero, Self.holdTime - (now - countdown.since))
     }
 
-    /// The timeline to draw: the frozen one, or that of the current recording.
+    /// The timeline to draw, `width` cells wide: the frozen one, or that of the current recording.
     package func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = recording(monitor)
+        let shownIncident = if let frozen { frozen.incident } else { incidentToShow(recording) }
         return FailoverTimeline(
-            recording, width: width, incident: frozen?.incident,
-            isLive: frozen.map { $0.incident == nil } ?? (dueIncident(recording) == nil),
+            recording, width: width, incident: frozen?.incident, isLive: shownIncident == nil,
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
@@ -143,6 +145,7 @@ package struct FailoverPanel: BackgroundPanel {
         }
         let listedQueues = monitor.queues.value?.items ?? []
         func type(_ id: QueueID) -> String { listedQueues.first { $0.id == id }?.failoverType ?? "" }
+        // A queue that the user has just begun to watch is not in the recording yet.
         let newlyWatchedRows = monitor.watched.filter { id in !recordedRows.contains { $0.id == id } }
             .map { Row(id: $0, type: type($0), isWatched: true) }
         let unwatchedRows = listedQueues.filter { queue in
@@ -154,17 +157,27 @@ package struct FailoverPanel: BackgroundPanel {
     // MARK: Updates
 
     /// Updates the panel from the monitor. A frozen timeline receives the new data. A live timeline freezes soon after
-    /// an incident, to keep the confirm counts from around that time. `isAtRest` means that the panel is on the screen
-    /// and the user is not busy with a dialog or the events.
-    package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
+    /// an incident, to keep the confirm counts from around that time. `isUserIdle` means that the panel is on the
+    /// screen and the user is not busy with a dialog or the events.
+    package mutating func update(_ monitor: MonitorState, at now: Duration, isUserIdle: Bool) {
         let recording = monitor.clusterLog
         if let selectedID = selection, !rows(monitor).contains(where: { $0.id == selectedID }) { selection = nil }
         frozen?.recording.catchUp(with: recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
         if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
         guard let newestIncident = recording.incidents.last else { return }
+        updateCountdown(after: newestIncident, in: recording, at: now, isUserIdle: isUserIdle)
+        freezeAfterIncident(recording)
+    }
+
+    /// Runs the countdown to live data, and unfreezes the timeline when it ends. The countdown restarts on each new
+    /// incident or repair, and whenever the user is not idle.
+    private mutating func updateCountdown(
+        after newestIncident: Incident, in recording: ClusterLog, at now: Duration, isUserIdle: Bool
+    ) {
         let lastChangeAt = recording.repair(after: newestIncident)?.upperBound ?? newestIncident.at
-        if rest?.change != lastChangeAt {
+        let isNewChange = countdown?.changeAt != lastChangeAt
+        if isNewChange {
             hasExpired = false
             // Unfreeze for a new incident, or for a repair so late that the frozen recording may end before it.
             let isNewIncident = frozen?.incident?.at != newestIncident.at
@@ -174,17 +187,17 @@ package struct FailoverPanel: BackgroundPanel {
         // While a node is unavailable, the timeline keeps changing, so keep restarting the countdown to live data.
         let hasUnavailableNode = recording.isPolled && recording.nodes.contains(where: \.isAway)
         let keepsChanging = hasUnavailableNode && !hasExpired
-        if rest?.change != lastChangeAt || !isAtRest || keepsChanging { rest = (lastChangeAt, now) }
+        if isNewChange || !isUserIdle || keepsChanging { countdown = (lastChangeAt, now) }
         if timeUntilLive(at: now) == .zero {
             frozen = nil
             hasExpired = true
         }
-        freezeIfDue(recording)
     }
 
-    private mutating func freezeIfDue(_ recording: ClusterLog) {
+    /// Freezes the timeline automatically once the recording extends `FailoverWindow.after` past the incident.
+    private mutating func freezeAfterIncident(_ recording: ClusterLog) {
         // A log that is built from polls has no confirms to keep, so it is not frozen.
-        guard frozen == nil, !recording.isPolled, let incident = dueIncident(recording),
+        guard frozen == nil, !recording.isPolled, let incident = incidentToShow(recording),
             recording.now - incident.at > FailoverWindow.after
         else { return }
         frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
@@ -194,11 +207,12 @@ package struct FailoverPanel: BackgroundPanel {
     /// recording no longer has the confirms from the time of the incident.
     private static let pastIncidentMilliseconds = 55_000.0
 
-    /// Updates the panel while the user views an earlier state of the monitor.
+    /// Updates the panel while the user views an earlier state of the monitor. Nothing is frozen or counted down then,
+    /// so the incident's age alone decides whether it is shown.
     mutating func updateForPast(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         frozen = nil
-        rest = nil
+        countdown = nil
         if let incident = recording.incidents.last {
             hasExpired = recording.now - incident.at > Self.pastIncidentMilliseconds
         } else {
@@ -208,9 +222,10 @@ package struct FailoverPanel: BackgroundPanel {
 
     // MARK: Time
 
-    /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
+    /// Freezes a live timeline. If the timeline is frozen or shows an incident, it dismisses the incident and returns
+    /// to live data instead. Returns whether the timeline is frozen now.
     mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
-        let isLive = frozen == nil && dueIncident(monitor.clusterLog) == nil
+        let isLive = frozen == nil && incidentToShow(monitor.clusterLog) == nil
         guard isLive else {
             dismissedIncidentAt = monitor.clusterLog.incidents.last?.at
             frozen = nil
@@ -221,7 +236,7 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     private mutating func freeze(_ monitor: MonitorState) {
-        frozen = Frozen(recording: monitor.clusterLog, incident: dueIncident(monitor.clusterLog), isAutomatic: false)
+        frozen = Frozen(recording: monitor.clusterLog, incident: incidentToShow(monitor.clusterLog), isAutomatic: false)
     }
 
     /// Scrolls the timeline by half its width: back in time if `step` is -1, and forward if it is 1. Returns false,
@@ -229,15 +244,17 @@ package struct FailoverPanel: BackgroundPanel {
     package mutating func step(_ step: Int, _ monitor: MonitorState, width: Int) -> Bool {
         let wasLive = frozen == nil
         if wasLive {
+            // A live timeline can only scroll back, and must be frozen to do so.
             guard step < 0, !monitor.clusterLog.isEmpty else { return false }
             freeze(monitor)
         }
         guard let frozenTimeline = frozen else { return false }
         let window = timeline(monitor, width: width).window
-        let shift = frozenTimeline.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
+        let cellsPerStep = Double(max(1, window.count / 2))
+        let shift = frozenTimeline.shift + Double(step) * window.cell * cellsPerStep
         let newWindow = window.moved(by: shift - frozenTimeline.shift)
         let now = frozenTimeline.recording.now
-        let overlapsRecording = newWindow.start < now && newWindow.end > now - FailoverPanel.reach
+        let overlapsRecording = newWindow.start < now && newWindow.end > now - Self.maxScrollBack
         guard overlapsRecording else {
             if wasLive { frozen = nil }
             return false
@@ -248,14 +265,17 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     /// How far back the window can be moved, in milliseconds.
-    private static let reach = Double(ClusterTimeline.secondsMax) * 1_000
+    private static let maxScrollBack = Double(ClusterTimeline.secondsMax) * 1_000
 
+    /// Freezes the timeline on an incident that the user has chosen, until the user returns to live data.
     package mutating func show(_ incident: Incident, _ monitor: MonitorState) {
         frozen = Frozen(recording: recording(monitor), incident: incident, isAutomatic: false, showsRepair: false)
     }
 
     // MARK: Moving
 
+    /// Moves the selection by `step` rows (up if negative) among the queues or the events, whichever has the focus.
+    /// `height` is the number of events that fit on the screen.
     package mutating func move(
         by step: Int, _ monitor: MonitorState, events: [FailoverTimeline.EventLine], height: Int
     ) {
@@ -270,14 +290,14 @@ package struct FailoverPanel: BackgroundPanel {
         case .events:
             guard !events.isEmpty else { return }
             let wantedIndex = selectedIndex(in: events).addingReportingOverflow(step).partialValue
-            event = events[min(max(0, wantedIndex), events.count - 1)].event
+            selectedEvent = events[min(max(0, wantedIndex), events.count - 1)].event
             eventsTop = firstVisibleIndex(of: events, height: height)
         }
     }
 
-    /// The index of the selected event.
+    /// The index of the selected event; 0 if none is selected or it is no longer listed.
     package func selectedIndex(in events: [FailoverTimeline.EventLine]) -> Int {
-        guard let event else { return 0 }
+        guard let event = selectedEvent else { return 0 }
         // A later answer may change the text of an event, so compare without it.
         return events.firstIndex {
             ($0.event.at, $0.event.kind) == (event.at, event.kind) && $0.subject == event.subject
@@ -287,15 +307,16 @@ package struct FailoverPanel: BackgroundPanel {
     /// The index of the first visible event, scrolled so that the selected event is on the screen.
     package func firstVisibleIndex(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
         let selectedIndex = self.selectedIndex(in: events)
-        let lowestTop = selectedIndex - max(0, height - 1)
-        let topWithSelectionVisible = max(lowestTop, min(eventsTop, selectedIndex))
+        let topWithSelectionAtBottom = selectedIndex - max(0, height - 1)
+        let topWithSelectionVisible = max(topWithSelectionAtBottom, min(eventsTop, selectedIndex))
         let topOfLastPage = max(0, events.count - height)
         return min(topWithSelectionVisible, topOfLastPage)
     }
 
     package mutating func select(_ id: QueueID) { selection = id }
 
-    /// The queue to which actions apply.
+    /// The queue to which actions apply: the selected one, or else the recording's default queue, or else the first
+    /// row.
     package func target(_ monitor: MonitorState) -> QueueID? {
         selection ?? recording(monitor).defaultFocus?.id ?? rows(monitor).first?.id
     }

@@ -10,6 +10,8 @@ import WarrenTerminal
 
 /// Drawing the rows of the watched queues: a chart of each queue's confirms over time, and its outage.
 extension FailoverView {
+    /// Draws the heading above the queues, as a divider if the timeline has a box. `hidden` is the number of queues
+    /// that do not fit.
     static func drawQueueHead(
         _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
         _ state: any PanelContext, row: Int, _ canvas: inout Canvas
@@ -26,25 +28,28 @@ extension FailoverView {
         if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
     }
 
+    /// Says what the queues' charts show: confirms, or only polled leaders if nothing measures the confirms.
     private static func queueHeading(
         _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ state: any PanelContext
     ) -> String {
         let watchedCount = rows.count(where: \.isWatched)
         let measuresConfirms = timeline.queues.contains(where: \.isMeasured)
         let isPolled = !state.monitor.recordsTimeline
-        var text =
-            "Confirms of \(watchedCount == rows.count ? "\(watchedCount)" : "\(watchedCount) of \(rows.count)") queues"
-        if watchedCount == 1, rows.count == 1 { text = "Confirms" }
         if isPolled, !measuresConfirms {
-            text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
-            if state.monitor.probe == nil { text += "; confirms are not measured here" }
+            let isProbeRunning = state.monitor.probe?.hasEnded == false
+            if !isProbeRunning, state.refusal(of: .probe) == nil {
+                return "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
+            }
+            let text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
+            return state.monitor.probe == nil ? text + "; confirms are not measured here" : text
         }
-        if isPolled, !measuresConfirms, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
-            text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
-        }
-        return text
+        if watchedCount == 1, rows.count == 1 { return "Confirms" }
+        let countText = watchedCount == rows.count ? "\(watchedCount)" : "\(watchedCount) of \(rows.count)"
+        return "Confirms of \(countText) queues"
     }
 
+    /// Draws the queues that fit, scrolled so that the selected one is visible. Each takes `layout.queueHeight` rows,
+    /// and has its label in the lowest of them.
     static func drawQueues(
         _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext,
         _ canvas: inout Canvas
@@ -60,11 +65,13 @@ extension FailoverView {
         let visibleRows = Array(rows.dropFirst(top).prefix(layout.queues.count / height))
         let labels = labels(of: visibleRows, width: layout.label.count)
         for ((row, label), line) in zip(zip(visibleRows, labels), bottomLines) {
-            draw(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
+            drawQueue(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
         }
     }
 
-    private static func draw(
+    /// Draws one queue: its name and type on the left, its chart, and its status on the right. `line` is the lowest
+    /// screen row of the chart.
+    private static func drawQueue(
         _ row: FailoverPanel.Row, _ label: (name: String, type: String), isSelected: Bool, _ timeline: FailoverTimeline,
         _ layout: FailoverLayout, _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
     ) {
@@ -82,8 +89,10 @@ extension FailoverView {
             } else {
                 .dim
             }
-        let pen = layout.label.lowerBound + canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
-        canvas.put(label.type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
+        let nameEnd =
+            layout.label.lowerBound + canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
+        canvas.put(
+            label.type, .dim, column: nameEnd + 1, row: line, width: max(0, layout.label.upperBound - nameEnd - 1))
         guard let queue else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
             canvas.put(
@@ -91,10 +100,10 @@ extension FailoverView {
             return
         }
         drawCells(queue, timeline.window, layout, state, row: line, &canvas)
-        let (word, role) =
+        let (statusText, role) =
             state.monitor.cluster.isOutOfContact
-            ? ("unknown", .warning) : word(queue, timeline, width: layout.words.count)
-        canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
+            ? ("unknown", .warning) : status(of: queue, timeline, width: layout.words.count)
+        canvas.put(statusText, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
     /// The name and type labels that fit in `width`. The type is shortened to one letter before the name is truncated,
@@ -110,6 +119,8 @@ extension FailoverView {
     /// same as a low bar.
     static func gapSign(_ glyphs: GlyphSet) -> Character { glyphs == .ascii ? "!" : "░" }
 
+    /// Draws a queue's chart, whose lowest row is `line`. If confirms are measured, it has bars with the outage marked.
+    /// Otherwise it is a line that is broken where the queue had no leader.
     private static func drawCells(
         _ queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext,
@@ -118,9 +129,10 @@ extension FailoverView {
         let area = Rect(
             column: layout.cells.lowerBound, row: line - layout.queueHeight + 1, columns: layout.cells.count,
             rows: layout.queueHeight)
-        func mark(_ places: some Sequence<Int>, _ sign: Character, _ role: ThemeRole) {
-            for place in places {
-                for row in area.row...line { canvas.put(String(sign), role, column: area.column + place, row: row) }
+        // Fills the full height of these cells with a character.
+        func mark(_ cells: some Sequence<Int>, _ sign: Character, _ role: ThemeRole) {
+            for cell in cells {
+                for row in area.row...line { canvas.put(String(sign), role, column: area.column + cell, row: row) }
             }
         }
         let leaderlessCells = queue.leaderless.indices.filter { queue.leaderless[$0] == true }
@@ -129,12 +141,12 @@ extension FailoverView {
             // An outage that is shorter than a cell is still marked, in the cell that contains its midpoint.
             let outageMidpoint = queue.outage.gap.map { ($0.from + ($0.to ?? $0.from)) / 2 }
             let shortOutageCell = outageMidpoint.flatMap { window.place(of: $0) }.map { $0..<$0 + 1 }
-            mark(
-                queue.gap ?? shortOutageCell ?? 0..<0, gapSign(state.glyphs), queue.outage.isOver ? .warning : .critical
-            )
+            if let outageCells = queue.gap ?? shortOutageCell {
+                mark(outageCells, gapSign(state.glyphs), queue.outage.isOver ? .warning : .critical)
+            }
         } else {
-            for place in queue.leaderless.indices where queue.leaderless[place] == false {
-                canvas.put("─", .dim, column: area.column + place, row: line)
+            for cell in queue.leaderless.indices where queue.leaderless[cell] == false {
+                canvas.put("─", .dim, column: area.column + cell, row: line)
             }
             mark(leaderlessCells, gapSign(state.glyphs), queue.leader == nil ? .critical : .warning)
         }
@@ -147,23 +159,28 @@ extension FailoverView {
         of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let values = queue.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
+        let rates = queue.confirms.map { count in count.map { Double($0) * 1_000 / window.cell } }
         // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
-        let chart = FilledChart(
-            values, state.showsOldFigures ? .stale : .confirm,
-            top: FilledChart.roundTop(of: values.map { $0.map { $0 * 1.2 } }))
+        let top = FilledChart.roundTop(of: rates.map { rate in rate.map { $0 * 1.2 } })
+        let chart = FilledChart(rates, state.showsOldFigures ? .stale : .confirm, top: top)
         chart.draw(in: area, &canvas)
         if area.rows > 2, chart.top > 1 {
             canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
         }
     }
 
-    private static func word(
-        _ queue: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
+    /// The text and colour at the right of a queue's chart. In order of precedence it says that the queue's state is
+    /// unknown, that it is or was down, or that it is in a minority. Otherwise it gives the leadership if confirms are
+    /// not measured, the confirm rate if they are flowing in a live timeline, or the outage. A longer form is used if
+    /// it fits in `width`.
+    private static func status(
+        of queue: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
     ) -> (String, ThemeRole) {
         let isUnobserved = queue.isPartlyUnobserved && !timeline.isLive && !queue.wasDown && queue.leaderlessTime == nil
         if queue.isLeaderUnknown || isUnobserved { return ("unknown", .warning) }
-        if queue.wasDown, !queue.isInMinority, queue.leader == nil || !timeline.isLive {
+        // A live timeline stops saying "down" as soon as the queue has a leader again.
+        let showsDowntime = queue.leader == nil || !timeline.isLive
+        if queue.wasDown, !queue.isInMinority, showsDowntime {
             guard let time = FailoverWords.downTime(queue, precision: timeline.precision) else {
                 return ("down", .critical)
             }
@@ -202,15 +219,15 @@ extension FailoverView {
     static func drawLegend(
         _ timeline: FailoverTimeline, _ state: any PanelContext, row: Int, end: Int, _ canvas: inout Canvas
     ) {
-        let focus = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
-        let gap = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
+        let focusedQueue = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
+        let gapMeaning = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
         let meanings: [(NodeLane.Phase, String)] = [
-            (.down, "down"), (.leader, "leads \(focus)"), (.follower, "follows"), (.starting, "starting"),
+            (.down, "down"), (.leader, "leads \(focusedQueue)"), (.follower, "follows"), (.starting, "starting"),
             (.cutOff, "cut off"), (.minority, "minority"), (.unknown, "unknown"),
         ]
-        let phases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
-        let phaseEntries = phases.map { phase, meaning in (phase.look.sign, phase.look.role, meaning) }
-        let entries = [(gapSign(state.glyphs), ThemeRole.warning, gap)] + phaseEntries
+        let shownPhases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
+        let phaseEntries = shownPhases.map { phase, meaning in (phase.look.sign, phase.look.role, meaning) }
+        let entries = [(gapSign(state.glyphs), ThemeRole.warning, gapMeaning)] + phaseEntries
         var pen = 2
         for (sign, role, meaning) in entries {
             guard pen + 4 + TextWidth.of(meaning) <= end else { return }

@@ -10,6 +10,7 @@ import WarrenTerminal
 extension FailoverView {
     typealias Figure = (label: String, value: String, role: ThemeRole)
 
+    /// Draws the Messages, Outage and Safety boxes side by side.
     static func drawSummary(
         _ timeline: FailoverTimeline, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
@@ -18,15 +19,14 @@ extension FailoverView {
         func part(_ from: Int, _ to: Int) -> Rect {
             Rect(column: from, row: area.row, columns: to - from, rows: area.rows)
         }
-        canvas.draw(
-            TitledBox(timeline.clients == nil ? "Messages" : messageSource(state).title), in: part(0, outageColumn)
-        ) {
-            canvas in
-            guard timeline.clients == nil else { return put(counts(timeline, state, namesSource: false), &canvas) }
+        let countsMessages = timeline.clients != nil
+        let messagesTitle = countsMessages ? messageSource(state).title : "Messages"
+        canvas.draw(TitledBox(messagesTitle), in: part(0, outageColumn)) { canvas in
+            if countsMessages { return put(counts(timeline, state, namesSource: false), &canvas) }
             put("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
         }
         canvas.draw(TitledBox("Outage"), in: part(outageColumn, safetyColumn)) { put(outages(timeline), &$0) }
-        canvas.draw(TitledBox("Safety"), in: part(safetyColumn, area.columns)) { drawSafe(state, &$0) }
+        canvas.draw(TitledBox("Safety"), in: part(safetyColumn, area.columns)) { drawSafetyNote(state, &$0) }
     }
 
     /// The box title and a short name for the source of the counted messages: the demo or the probe. Messages of
@@ -35,12 +35,13 @@ extension FailoverView {
         state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
     }
 
-    /// "p to start a probe"; nil if none can be started.
+    /// The end of a hint such as "Press P to start a probe"; nil if no probe can be started.
     static func probeOffer(_ state: any PanelContext) -> String? {
         state.refusal(of: .probe) == nil ? "\(state.keyName(of: .probe)) to start a probe" : nil
     }
 
-    /// The confirmed, lost and duplicated messages of Warren's own clients; empty if none run.
+    /// The confirmed, lost and duplicated messages of the demo's or the probe's clients; empty if none run. If
+    /// `namesSource` is true, the label of the lost messages says whose they are, as in "probe lost".
     static func counts(_ timeline: FailoverTimeline, _ state: any PanelContext, namesSource: Bool = true) -> [Figure] {
         guard let clients = timeline.clients else { return [] }
         return [
@@ -53,7 +54,8 @@ extension FailoverView {
         ]
     }
 
-    /// The watched queues, grouped by how the incident affected them: down, waited, or no gap.
+    /// The three rows of the Outage box. They name the watched queues that were down, those whose publishers had to
+    /// wait, and those that had no gap in their confirms. A row without queues says why it is empty.
     private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
         func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else emptyText: String)
             -> Figure
@@ -77,12 +79,14 @@ extension FailoverView {
         ]
     }
 
+    /// Draws each figure on its own row, with the values aligned.
     private static func put(_ figures: [Figure], _ canvas: inout Canvas) {
-        let start = (figures.map { TextWidth.of($0.label) }.max() ?? 0) + 2
+        let valueColumn = (figures.map { TextWidth.of($0.label) }.max() ?? 0) + 2
         for (row, figure) in figures.enumerated() {
             canvas.put(figure.label, .dim, column: 0, row: row)
             canvas.put(
-                TextWidth.cutEnd(figure.value, canvas.size.columns - start), figure.role, column: start, row: row)
+                TextWidth.cutEnd(figure.value, canvas.size.columns - valueColumn), figure.role, column: valueColumn,
+                row: row)
         }
     }
 
@@ -125,7 +129,8 @@ extension FailoverView {
         return isLeader ? ("● leader", .good) : ("○ follower", .text)
     }
 
-    /// The nodes of a queue: from the recording, which is fresher, or else from the list of queues.
+    /// A queue's leader, its members and those of them that are online. They come from the recording, which is fresher,
+    /// or else from the list of queues.
     private static func placement(
         of id: QueueID, _ monitor: MonitorState
     ) -> (leader: String?, members: [String], online: [String]) {
@@ -134,7 +139,8 @@ extension FailoverView {
         }
         guard let queue = monitor.queues.value?.items.first(where: { $0.id == id }) else { return (nil, [], []) }
         let leader = queue.leader ?? queue.node
-        let members = queue.members ?? [leader].compactMap { $0 } + (queue.mirrors ?? [])
+        // A classic queue lists no members, so use its home node and its mirrors.
+        let members = queue.members ?? ([leader].compactMap { $0 } + (queue.mirrors ?? []))
         return (leader, members, queue.online ?? members)
     }
 }

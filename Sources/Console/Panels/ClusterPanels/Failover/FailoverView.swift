@@ -26,17 +26,20 @@ enum FailoverView {
         return Rect(column: 0, row: top, columns: size.columns, rows: size.rows - top)
     }
 
+    /// Draws each part that the layout has room for: the summary, the timeline with its nodes and queues, the events,
+    /// the replicas and the safety note.
     private static func drawBody(_ state: any PanelContext, _ canvas: inout Canvas) {
         let rows = state.failover.rows(state.monitor)
         let visibleRows = shownRows(rows, state)
         let timeline = state.failoverTimeline(canvas.size)
-        let layout = layout(state, canvas.size, timeline, visibleRows.count)
+        let layout = layout(state, canvas.size, timeline, queueCount: visibleRows.count)
         if let area = layout.summary { drawSummary(timeline, state, in: area, &canvas) }
         if let area = layout.timelineBox {
-            let mode = mode(timeline, state)
-            TitledBox("", note: mode, isFocused: state.failover.part == .queues).drawBorder(in: area, &canvas)
-            let end = area.endColumn - 4 - TextWidth.of(mode ?? "")
-            drawLegend(timeline, state, row: area.endRow - 1, end: end, &canvas)
+            let note = returnToLiveNote(timeline, state)
+            TitledBox("", note: note, isFocused: state.failover.part == .queues).drawBorder(in: area, &canvas)
+            // The legend shares the lower border with the note.
+            let legendEnd = area.endColumn - 4 - TextWidth.of(note ?? "")
+            drawLegend(timeline, state, row: area.endRow - 1, end: legendEnd, &canvas)
         }
         drawHeader(timeline, layout, state, &canvas)
         if let row = layout.ruler { drawRuler(timeline, layout, row: row, &canvas) }
@@ -50,14 +53,14 @@ enum FailoverView {
         drawQueues(visibleRows, timeline, layout, state, &canvas)
         FailoverEventsView.draw(timeline, layout, state, &canvas)
         if let area = layout.replicas { drawReplicas(rows, state, in: area, &canvas) }
-        if layout.safetyNote.rows > 0 { canvas.draw(in: layout.safetyNote) { drawSafe(state, &$0) } }
+        if layout.safetyNote.rows > 0 { canvas.draw(in: layout.safetyNote) { drawSafetyNote(state, &$0) } }
     }
 
     static func layout(
-        _ state: any PanelContext, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
+        _ state: any PanelContext, _ size: Size, _ timeline: FailoverTimeline, queueCount: Int
     ) -> FailoverLayout {
         FailoverLayout(
-            size, covered: state.coveredRows, nodes: timeline.lanes.count, queues: queues,
+            size, covered: state.coveredRows, nodes: timeline.lanes.count, queues: queueCount,
             hasBars: timeline.queues.contains(where: \.isMeasured))
     }
 
@@ -73,14 +76,16 @@ enum FailoverView {
     }
 
     /// The note that says how to return to live data; nil while live data is shown.
-    private static func mode(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
+    private static func returnToLiveNote(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
         guard !state.isSnapshot, !state.showsPast else { return nil }
         if timeline.isLive, state.failover.frozen == nil { return nil }
         let key = state.keyName(of: .pause)
         guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
         let log = state.monitor.clusterLog
+        // The countdown keeps restarting while a polled node is unavailable, so it is not shown.
         if log.isPolled, log.nodes.contains(where: \.isAway) { return "\(key) shows the last seconds" }
-        return "live in \(Int((time / .seconds(1)).rounded(.up)))s, or \(key)"
+        let secondsLeft = Int((time / .seconds(1)).rounded(.up))
+        return "live in \(secondsLeft)s, or \(key)"
     }
 
     /// How many cells wide the timeline is in a panel of this size.
@@ -112,7 +117,11 @@ enum FailoverView {
         }
         // The pieces are the headline and the confirmed, lost and duplicated counts. If they are too wide, remove
         // "confirmed", then "duplicated", and then shorten the headline. The number of lost messages always stays.
-        func excess() -> Int { pieces.reduce(-2) { $0 + TextWidth.of($1.text) + 2 } - width }
+        func excess() -> Int {
+            let textWidth = pieces.reduce(0) { $0 + TextWidth.of($1.text) }
+            let gapWidth = 2 * (pieces.count - 1)
+            return textWidth + gapWidth - width
+        }
         if excess() > 0, pieces.count == 4 { pieces.remove(at: 1) }
         if excess() > 0, pieces.count == 3 { pieces.removeLast() }
         if excess() > 0 { pieces[0].text = state.nodeNames.fit(pieces[0].text, 0) }
@@ -121,6 +130,7 @@ enum FailoverView {
         for (text, role) in pieces { pen += canvas.put(" \(text) ", role, column: pen, row: layout.header) }
     }
 
+    /// The timeline's title. It describes the incident, or else a current problem, or says that nothing has happened.
     private static func headline(
         _ timeline: FailoverTimeline, _ state: any PanelContext, width: Int
     ) -> (text: String, role: ThemeRole) {
@@ -128,14 +138,13 @@ enum FailoverView {
             let problem = state.problem ?? state.monitor.timeline.error?.message ?? earlierFailure(state)
             return (state.nodeNames.fit(problem ?? idleText(state), width), problem == nil ? .title : .critical)
         }
+        // These restarts were noticed only from the nodes' uptimes, so the outage is known only as an upper bound.
         let restarts = state.failover.recording(state.monitor).restarts(in: incident)
         if let lastRestart = restarts.last {
             let nodes = restarts.count == 1 ? state.nodeNames.fit(lastRestart.node, 0) : restarts.count.counting("node")
             let outage = FailoverWords.length(least: 0, most: lastRestart.at - incident.earliest)
-            return (
-                "\(nodes) restarted \(FailoverWords.clock(of: incident, timeline, on: state.clock)), down for \(outage)",
-                .title
-            )
+            let time = FailoverWords.clock(of: incident, timeline, on: state.clock)
+            return ("\(nodes) restarted \(time), down for \(outage)", .title)
         }
         return (incidentText(incident, timeline, state, width: width), .title)
     }
@@ -148,6 +157,7 @@ enum FailoverView {
         let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
         let injectorNote = state.injector(of: incident.cause).map { " " + $0 } ?? ""
+        // Leave 56 columns for the rest of the sentence.
         let nameWidth = max(8, width - 56)
         let name = TextWidth.cutMiddle(state.nodeNames.fit(node, nameWidth), nameWidth)
         let recoveryEvent = state.failover.recording(state.monitor).events.first {
@@ -166,21 +176,28 @@ enum FailoverView {
         let log = state.monitor.clusterLog
         let downNodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
         let leaderlessQueues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
-        let nodeAndLinkFailures =
-            downNodes.map { ($0.name, $0.state == .crashed ? "down" : $0.state.rawValue, $0.since) }
-            + log.linkPeriods.filter { $0.end == nil }.map {
-                ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), "cut", $0.from)
+        typealias Failure = (name: String, word: String, since: Double?)
+        let nodeFailures = downNodes.map { node -> Failure in
+            (node.name, node.state == .crashed ? "down" : node.state.rawValue, node.since)
+        }
+        let linkFailures = log.linkPeriods.filter { $0.end == nil }.map { period -> Failure in
+            let ends = (period.begin.link ?? []).sorted().joined(separator: " – ")
+            return ("The link " + ends, "cut", period.from)
+        }
+        // Queues are mentioned only if no node or link has failed.
+        var failures = nodeFailures + linkFailures
+        if failures.isEmpty {
+            failures = leaderlessQueues.map { queue -> Failure in
+                (queue.id.name, "down", log.periods(of: queue).last?.from)
             }
-        let firstFailure =
-            nodeAndLinkFailures.first
-            ?? leaderlessQueues.first.map { ($0.id.name, "down", log.periods(of: $0).last?.from) }
-        guard let (name, word, since) = firstFailure else { return nil }
-        let otherCount = (nodeAndLinkFailures.isEmpty ? leaderlessQueues.count : nodeAndLinkFailures.count) - 1
+        }
+        guard let (name, word, since) = failures.first else { return nil }
+        let otherCount = failures.count - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
         return "\(name) has been \(word) since before \(time)" + (otherCount > 0 ? ", and \(otherCount) more." : ".")
     }
 
-    /// The text before anything has happened.
+    /// The headline while no incident has been recorded.
     private static func idleText(_ state: any PanelContext) -> String {
         guard !state.monitor.clusterLog.nodes.isEmpty else { return "No data about the cluster yet." }
         if let node = state.monitor.cluster.nodes.first(where: { $0.state == .draining }) {
@@ -197,7 +214,7 @@ enum FailoverView {
     }
 
     /// Draws the safety note: whether a majority of the nodes is up, and which queues one more failure would stop.
-    static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
+    static func drawSafetyNote(_ state: any PanelContext, _ canvas: inout Canvas) {
         let safety = state.monitor.stillSafe
         let isCluster = safety.total > 1
         let lacksMajority = isCluster && state.monitor.cluster.lacksMajority
@@ -218,11 +235,13 @@ enum FailoverView {
 
     // MARK: Time
 
+    /// Draws the time axis: the duration of a cell on the left, the time labels, and the heading of the status column
+    /// on the right.
     private static func drawRuler(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
     ) {
         canvas.put(
-            TextWidth.cutEnd("\(cellWidth(timeline.window.cell))/cell", layout.label.count), .dim,
+            TextWidth.cutEnd("\(cellDurationText(timeline.window.cell))/cell", layout.label.count), .dim,
             column: layout.label.lowerBound,
             row: row)
         let isMeasured = timeline.queues.contains(where: \.isMeasured)
@@ -237,6 +256,8 @@ enum FailoverView {
         drawTicks(timeline, layout, row: row, &canvas)
     }
 
+    /// Draws the time labels at round intervals from the window's origin, which is now, the incident or its repair. A
+    /// label that would overlap the previous one is skipped.
     private static func drawTicks(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
     ) {
@@ -248,10 +269,11 @@ enum FailoverView {
         let showsRepair = window.origin > (timeline.incident?.at ?? .infinity)
         let originLabel = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
         var firstFreeColumn = 0
+        // Milliseconds from the origin, starting at the first multiple of `step` inside the window.
         var tick = (((window.start - window.origin) / step).rounded(.up)) * step
         while tick <= window.end - window.origin {
             let cellIndex = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
-            let text = tick == 0 ? originLabel : label(tick)
+            let text = tick == 0 ? originLabel : tickLabel(tick)
             let column = min(layout.cells.lowerBound + cellIndex, layout.cells.upperBound - TextWidth.of(text))
             if column >= max(firstFreeColumn, layout.cells.lowerBound) {
                 firstFreeColumn = column + canvas.put(text, tick == 0 ? .header : .dim, column: column, row: row) + 1
@@ -260,11 +282,12 @@ enum FailoverView {
         }
     }
 
-    private static func cellWidth(_ milliseconds: Double) -> String {
+    private static func cellDurationText(_ milliseconds: Double) -> String {
         milliseconds < 1_000 ? "\(Int(milliseconds)) ms" : "\((milliseconds / 1_000).formatted()) s"
     }
 
-    private static func label(_ milliseconds: Double) -> String {
+    /// A time relative to the origin of the axis, such as "-0.5s", "+2.0s" or "+20s".
+    private static func tickLabel(_ milliseconds: Double) -> String {
         let tenths = Int((abs(milliseconds) / 100).rounded())
         // From ten seconds on, whole seconds are written without a decimal.
         let omitsDecimal = tenths % 10 == 0 && tenths >= 100
@@ -272,6 +295,7 @@ enum FailoverView {
         return (milliseconds < 0 ? "-" : "+") + number + "s"
     }
 
+    /// Draws a node's row of the timeline: its name, its phase in each cell, and its current state.
     private static func drawLane(
         _ lane: NodeLane, _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, row: Int,
         _ canvas: inout Canvas
@@ -281,8 +305,8 @@ enum FailoverView {
         canvas.put(
             TextWidth.cutMiddle(name, layout.label.count), isOld ? .stale : .text, column: layout.label.lowerBound,
             row: row)
-        for case let (place, phase?) in lane.phases.enumerated() {
-            canvas.put(String(phase.look.sign), phase.look.role, column: layout.cells.lowerBound + place, row: row)
+        for case let (cell, phase?) in lane.phases.enumerated() {
+            canvas.put(String(phase.look.sign), phase.look.role, column: layout.cells.lowerBound + cell, row: row)
         }
         let isKnown = !state.monitor.cluster.isOutOfContact
         let (word, role) = isKnown ? FailoverWords.lane(lane, hasFocus: timeline.focus != nil) : ("unknown", .warning)

@@ -76,7 +76,7 @@ extension Fault {
 }
 
 extension NodeFault {
-    /// As a verb before the node's name.
+    /// The fault as a verb that precedes the node's name, as in "cut the power to warren1".
     fileprivate var verb: String {
         switch self {
         case .powerLoss: "cut the power to"

@@ -9,6 +9,7 @@ package import WarrenTerminal
 package struct FaultMenu: PanelDialog {
     package struct Choice: Hashable, Sendable {
         package var key: Key
+        /// The text of the menu line.
         package var words: String
         package var fault: Fault
         /// Why it cannot be done now.
@@ -24,7 +25,8 @@ package struct FaultMenu: PanelDialog {
     package private(set) var nodeIndex: Int
     package var cursor = 0
 
-    /// A menu for a node; by default for the first one that is not up, or else the first. Nil if no node is known.
+    /// Creates a menu for the node called `node`. If that is nil or unknown, it chooses the first node that is not
+    /// serving, or else the first node. Fails if no node is known.
     init?(_ monitor: MonitorState, node: String?) {
         nodes = monitor.cluster.nodes
         guard !nodes.isEmpty else { return nil }
@@ -39,8 +41,8 @@ package struct FaultMenu: PanelDialog {
     package var node: ClusterNode { nodes[nodeIndex] }
     package var title: String { "Fault: ‹ \(node.name) ›  \(node.state.rawValue)" }
 
-    /// Goes to another node.
-    package mutating func turn(_ step: Int) {
+    /// Chooses the next node if `step` is 1, or the previous one if it is -1, wrapping around at the ends.
+    package mutating func selectNode(offsetBy step: Int) {
         nodeIndex = (nodeIndex + step + nodes.count) % nodes.count
         selectFirstPossible()
     }
@@ -89,7 +91,7 @@ package struct FaultMenu: PanelDialog {
         }
     }
 
-    /// The keys 5 to 8 slow or heal those links.
+    /// The keys 5 to 8 slow down or heal the links to the other nodes, in their order.
     private var slowChoices: [Choice] {
         zip(Self.slowKeys, otherNodes).map { key, other in
             let link = faultyLinks.first { $0.between.contains(other) }
@@ -110,15 +112,16 @@ package struct FaultMenu: PanelDialog {
     package var preparesChange: Bool { true }
 
     package func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let lines = choices.enumerated().map { place, choice in
+        let lines = choices.enumerated().map { index, choice in
             let reason = choice.reason.map { "  (not now: \($0))" } ?? ""
             return DialogLine.choice(
-                choice.key.shortName, choice.words + reason, isFocused: place == cursor, isGrey: choice.reason != nil)
+                choice.key.shortName, choice.words + reason, isFocused: index == cursor, isGrey: choice.reason != nil)
         }
         canvas.putDialog(title, lines, badge: state.contextBadge)
     }
 
-    /// Keys are accepted as soon as the menu opens, because the chosen fault must still be confirmed.
+    /// Closes the menu, chooses a fault, or moves the cursor or the node. Keys are accepted as soon as the menu opens,
+    /// because a chosen fault must still be confirmed.
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }
         let pressedChoice = key == .enter ? choices[cursor] : choices.first { $0.key == key }
@@ -128,7 +131,7 @@ package struct FaultMenu: PanelDialog {
         }
         var menu = self
         menu.cursor = key.move(cursor, inMenuOf: choices.count) ?? cursor
-        if key == .left || key == .right || key == .tab { menu.turn(key == .left ? -1 : 1) }
+        if key == .left || key == .right || key == .tab { menu.selectNode(offsetBy: key == .left ? -1 : 1) }
         return [.dialog(menu)]
     }
 }

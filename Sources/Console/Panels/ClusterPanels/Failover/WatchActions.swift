@@ -45,7 +45,8 @@ extension Precondition {
 }
 
 extension Mutation {
-    /// Declares queues and publishes to them with confirms, to measure for how long the broker confirms nothing.
+    /// Starts a probe, which declares queues and publishes to them with confirms, to measure for how long the broker
+    /// confirms nothing. `queue` gives their vhost and the start of their names.
     package static func startProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),

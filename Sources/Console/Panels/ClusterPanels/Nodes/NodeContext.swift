@@ -22,7 +22,9 @@ package struct NodeContext: Hashable, Sendable {
     package private(set) var partition: String?
     /// Nil until the queues are loaded.
     private var queues: [QueueInfo]?
+    /// Each node's largest replication lag, in log entries.
     private var lags: [String: Int] = [:]
+    /// The links that may be cut or slow; nil if nothing is known about the links.
     private var faults: [FaultState.Link]?
     package private(set) var injectsFaults = false
     /// The nodes that have a link that is not known to work.
@@ -42,6 +44,7 @@ package struct NodeContext: Hashable, Sendable {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
         injectsFaults = monitor.injectsFaults
+        // Warren's own cluster reports its links. For other clusters, cut links are known only from polling each node.
         if injectsFaults {
             faults = monitor.faults.value?.links
         } else if cluster.isAsked {
@@ -51,9 +54,11 @@ package struct NodeContext: Hashable, Sendable {
             cluster.nodes.filter { !$0.isServing }.map(\.name))
     }
 
-    /// The state of a node; nil if it is unknown.
+    /// The state of a node as the monitor has determined it, or else as the node's own entry reports it; nil if neither
+    /// is known.
     package func state(of node: NodeInfo) -> NodeState? {
-        nodes[node.name]?.state ?? node.running.map { _ in node.state }
+        if let knownNode = nodes[node.name] { return knownNode.state }
+        return node.running == nil ? nil : node.state
     }
 
     /// The evidence for a node's state, worded to follow "it"; nil if the state needs no explanation.
@@ -69,7 +74,8 @@ package struct NodeContext: Hashable, Sendable {
         guard let queues else { return nil }
         var roles = Roles()
         for index in queues.indices {
-            if queues[index].leader ?? queues[index].node == node {
+            let leaderOrHomeNode = queues[index].leader ?? queues[index].node
+            if leaderOrHomeNode == node {
                 roles.leaders += 1
             } else if queues[index].members?.contains(node) == true {
                 roles.followers += 1
@@ -86,11 +92,10 @@ package struct NodeContext: Hashable, Sendable {
 
     /// Its links that are cut or slow, as text; empty if there are none, nil if that is unknown.
     func faultyLinks(of node: String) -> [String]? {
-        faults.map { links in
-            links.filter { $0.between.contains(node) && $0.isCutOrSlow }.map { link in
-                let other = link.between.first { $0 != node } ?? node
-                return link.isCut ? "cut \(other)" : "slow \(other)"
-            }
+        guard let links = faults else { return nil }
+        return links.filter { $0.between.contains(node) && $0.isCutOrSlow }.map { link in
+            let other = link.between.first { $0 != node } ?? node
+            return link.isCut ? "cut \(other)" : "slow \(other)"
         }
     }
 
@@ -99,6 +104,7 @@ package struct NodeContext: Hashable, Sendable {
     func linkWords(of node: NodeInfo) -> String? {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }
+        // Only Warren's own cluster reports every link. Elsewhere, "ok" requires that all links were seen to work.
         guard injectsFaults else { return nodesWithUnconfirmedLinks.contains(node.name) ? nil : "ok" }
         return node.running == false ? "down" : "ok"
     }

@@ -5,6 +5,7 @@ import WarrenMonitor
 import WarrenPanelKit
 
 extension ObjectDetail {
+    /// A node with its state, queues, links and resources. `stop` says whether it is safe to stop; nil omits that line.
     init(_ node: NodeInfo, _ context: NodeContext = NodeContext(), stop: StopAnswer? = nil) {
         self.init()
         let state = context.state(of: node)
@@ -32,13 +33,14 @@ extension ObjectDetail {
     }
 
     private mutating func addConnectivity(of node: NodeInfo, _ context: NodeContext) {
-        add("links", context.linkWords(of: node), context.faultyLinks(of: node.name)?.first == nil ? .text : .critical)
+        let hasFaultyLink = context.faultyLinks(of: node.name)?.isEmpty == false
+        add("links", context.linkWords(of: node), hasFaultyLink ? .critical : .text)
         if let sides = context.partition {
             add("partition", sides, .critical)
         } else if node.hasFigures || !node.partitions.isEmpty {
-            add(
-                "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),
-                node.partitions.isEmpty ? .text : .critical)
+            // A node without statistics lists no partitions either, so "none" is shown only if it has statistics.
+            let peers = node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", ")
+            add("partitioned from", peers, node.partitions.isEmpty ? .text : .critical)
         }
     }
 
@@ -85,9 +87,8 @@ extension ObjectDetail {
         let age = sample.age(at: state.viewedAt).map { ", \(Figures.wholeAge($0)) ago" } ?? ""
         head("MEMORY USE" + age)
         guard let breakdown = sample.value?.memory, !breakdown.categories.isEmpty else {
-            return add(
-                "not known",
-                sample.error?.reason ?? (sample.value == nil ? "reading …" : "the broker does not report it"), .dim)
+            let fallbackReason = sample.value == nil ? "reading …" : "the broker does not report it"
+            return add("not known", sample.error?.reason ?? fallbackReason, .dim)
         }
         let parts = Self.memoryParts(categories: breakdown.categories, binaries: breakdown.binaries)
         let total = Double(max(1, parts.values.reduce(0, +)))
@@ -97,7 +98,9 @@ extension ObjectDetail {
         }
     }
 
-    /// The bytes of each part, by its name on the screen. Message bodies count towards whatever holds them.
+    /// Regroups RabbitMQ's memory report into bytes by the label on the screen. `categories` is the main breakdown,
+    /// whose "binary" entry includes the message bodies. `binaries` says which kinds of process refer to those bytes,
+    /// and is used to split that entry by holder, largest first.
     private static func memoryParts(categories: [String: Int], binaries: [String: Int]) -> [String: Int] {
         var parts: [String: Int] = [:]
         var unattributedBytes = categories["binary"] ?? 0

@@ -16,17 +16,19 @@ enum NodeLinksView {
     static func aside(_ state: any PanelContext) -> Preview.Aside? {
         guard state.monitor.injectsFaults, let faults = state.monitor.faults.value else { return nil }
         let count = faults.nodes.count
-        let width = min(14, (state.panelSize.columns - 4) / (count + 1))
-        guard count > 1, count <= maxNodes, width >= 8 else { return nil }
-        return Preview.Aside(size: Size(columns: 4 + (count + 1) * width, rows: count + 3)) { area, canvas in
-            canvas.draw(TitledBox("Links"), in: area) { draw(faults, width: width, state, &$0) }
+        // One column for each node and one for the row labels. The borders and their padding take 4 columns.
+        let cellWidth = min(14, (state.panelSize.columns - 4) / (count + 1))
+        guard count > 1, count <= maxNodes, cellWidth >= 8 else { return nil }
+        return Preview.Aside(size: Size(columns: 4 + (count + 1) * cellWidth, rows: count + 3)) { area, canvas in
+            canvas.draw(TitledBox("Links"), in: area) { draw(faults, width: cellWidth, state, &$0) }
         }
     }
 
+    /// Draws the matrix with a row and a column for each node. Each column is `width` wide.
     private static func draw(_ faults: FaultState, width: Int, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = faults.nodes.map(\.name)
         let shortNames = state.nodeNames
-        let deadNodes = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
+        let downNodes = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
         for (line, name) in zip(1..., names) {
             let title = TextWidth.cutMiddle(shortNames.fit(name, width - 1), width - 1)
             canvas.put(title, .dim, column: line * width, row: 0)
@@ -34,7 +36,8 @@ enum NodeLinksView {
             for (columnNumber, other) in zip(1..., names) {
                 let link = faults.links.first { Set($0.between) == [name, other] }
                 let (text, role) = cell(
-                    link, isSelf: name == other, hasDeadEnd: deadNodes.contains(name) || deadNodes.contains(other))
+                    link, isSelf: name == other, isEitherNodeDown: downNodes.contains(name) || downNodes.contains(other)
+                )
                 canvas.put(
                     TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : role,
                     column: columnNumber * width, row: line)
@@ -42,11 +45,11 @@ enum NodeLinksView {
         }
     }
 
-    private static func cell(_ link: FaultState.Link?, isSelf: Bool, hasDeadEnd: Bool) -> (String, ThemeRole) {
+    private static func cell(_ link: FaultState.Link?, isSelf: Bool, isEitherNodeDown: Bool) -> (String, ThemeRole) {
         if isSelf { return ("·", .dim) }
         guard let link else { return (Figures.notProvided, .dim) }
         if link.isCut { return ("CUT", .critical) }
         if link.slowMilliseconds > 0 { return ("slow +\(link.slowMilliseconds) ms", .warning) }
-        return hasDeadEnd ? ("down", .dim) : ("ok", .good)
+        return isEitherNodeDown ? ("down", .dim) : ("ok", .good)
     }
 }

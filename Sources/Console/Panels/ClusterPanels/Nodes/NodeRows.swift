@@ -11,6 +11,7 @@ import WarrenReports
 package struct ListedNode: Sendable {
     package let info: NodeInfo
     package let context: NodeContext
+    /// Whether the node is safe to stop; nil if it is already unavailable or is the only node.
     package var stop: StopAnswer?
 
     fileprivate var state: NodeState? { context.state(of: info) }
@@ -18,11 +19,12 @@ package struct ListedNode: Sendable {
     fileprivate var faultyLinks: [String]? { context.faultyLinks(of: info.name) }
 
     /// The fraction of the node's file descriptors that is in use.
-    fileprivate var descriptors: Double? {
-        both(info.fdUsed, info.fdTotal).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
+    fileprivate var descriptorShare: Double? {
+        guard let (used, total) = both(info.fdUsed, info.fdTotal), total > 0 else { return nil }
+        return Double(used) / Double(total)
     }
 
-    fileprivate func text(_ count: Int?) -> String? { count.map { NodeRows.count($0, context) } }
+    fileprivate func queueCountText(_ count: Int?) -> String? { count.map { NodeRows.count($0, context) } }
 
     /// The node's mirrors as "in sync/total"; nil if all of them are in sync.
     fileprivate var mirrorsBehind: String? {
@@ -70,12 +72,12 @@ package enum NodeRows {
         ).styled(\.stop?.role).id("safe-to-stop"),
         .text("RELEASE", 7, 3, "the release that it runs", \.info.version).field("release"),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
-            .written { $0.text($0.roles?.leaders) }.id("leaders"),
+            .written { $0.queueCountText($0.roles?.leaders) }.id("leaders"),
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
-            .written { $0.text($0.roles?.followers) }.id("followers"),
+            .written { $0.queueCountText($0.roles?.followers) }.id("followers"),
         .count("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync", \.roles?.mirrors)
-            .written { $0.mirrorsBehind ?? $0.text($0.roles?.mirrors) }.styled(.warning) { $0.mirrorsBehind != nil }
-            .id("mirrors"),
+            .written { $0.mirrorsBehind ?? $0.queueCountText($0.roles?.mirrors) }
+            .styled(.warning) { $0.mirrorsBehind != nil }.id("mirrors"),
         .count("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet") {
             $0.context.lag(of: $0.info.name)
         }.id("lag"),
@@ -91,8 +93,8 @@ package enum NodeRows {
         .count("UP", 5, 7, "time since it started", \.info.uptime)
             .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) }.id("uptime"),
         .field("uptime", "seconds since it started", count: { $0.info.uptime.map { $0 / 1000 } }),
-        .number("FD%", 4, 9, "file descriptors in use", \.descriptors).written { $0.descriptors.map(Figures.percent) }
-            .id("files"),
+        .number("FD%", 4, 9, "file descriptors in use", \.descriptorShare)
+            .written { $0.descriptorShare.map(Figures.percent) }.id("files"),
         .field("fd", "file descriptors in use", count: \.info.fdUsed),
         .count("SOCK", 5, 10, "sockets in use", \.info.socketsUsed).field("sockets"),
         .count("RUNQ", 5, 11, "processes waiting to run", \.info.runQueue).field("runq"),
@@ -107,8 +109,8 @@ package enum NodeRows {
         let context = NodeContext(monitor)
         return nodes.map { listedNode in
             var node = listedNode
-            // Other products run the endpoint's version on every listed node: Warren's nodes share a process, and
-            // LavinMQ lists only the node that answers.
+            // Only RabbitMQ's nodes can differ in version. Warren's nodes share a process, and LavinMQ lists only the
+            // node that answers, so they get the endpoint's version.
             if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
             var row = row(node, context)
             row.item.stop = StopAnswer(node.name, monitor)
@@ -116,6 +118,7 @@ package enum NodeRows {
         }
     }
 
+    /// A node's row, coloured by an alarm, or else by an abnormal state, or else by a faulty link.
     package static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
         let node = ListedNode(info: info, context: context)
         let stateRole = node.state?.role ?? .text
@@ -151,7 +154,8 @@ package enum NodeRows {
 
     /// The fraction of its memory limit that a node uses; nil if that is unknown.
     package static func share(_ node: NodeInfo) -> Double? {
-        both(node.memUsed, node.memLimit).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
+        guard let (used, limit) = both(node.memUsed, node.memLimit), limit > 0 else { return nil }
+        return Double(used) / Double(limit)
     }
 }
 
@@ -180,8 +184,9 @@ package enum NodeWords {
         case .cutOff where context.partition == nil || !node.partitions.isEmpty:
             return "cut off: it \(context.evidence(of: node.name) ?? "cannot reach the others")."
         case .cutOff:
-            return
-                "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait and get no confirms."
+            // The console has detected a partition that the node does not report itself.
+            let partitionNote = context.partition.map { " (partition: \($0))" } ?? ""
+            return "cut off\(partitionNote): its clients wait and get no confirms."
         default: return nil
         }
     }

@@ -30,7 +30,8 @@ package struct NodesPanel: ListPanel {
         var detail = node.map {
             ObjectDetail($0, NodeContext(state.monitor), stop: StopAnswer(ref.id.name, state.monitor))
         }
-        if state.list.opened == ref, request(ref, state) != nil { detail?.add(memoryUse: state.monitor.detail, state) }
+        let hasRequestedMemoryUse = state.list.opened == ref && request(ref, state) != nil
+        if hasRequestedMemoryUse { detail?.add(memoryUse: state.monitor.detail, state) }
         return detail
     }
 
@@ -44,6 +45,7 @@ package struct NodesPanel: ListPanel {
         return .node(ref.id.name)
     }
 
+    /// Charts the node's memory use and its free disk space, each with a flat line at the limit that raises an alarm.
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
         let name = ref.id.name
         let node = monitor.nodes.value?.first { $0.name == name }
@@ -63,8 +65,10 @@ package struct NodesPanel: ListPanel {
     /// Charts the memory of all nodes on one scale, so that an outlier stands out.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         let names = state.nodeNames
-        let series = state.list.rows.prefix(ThemeRole.series.count).enumerated().map {
-            memory(of: $1.ref.name, titled: names.fit($1.ref.name, 0), ThemeRole.series[$0], state.monitor)
+        // Each node needs a colour of its own, so there are at most as many lines as colours.
+        let series = zip(state.list.rows, ThemeRole.series).map { row, colour in
+            let shortName = names.fit(row.ref.name, 0)
+            return memory(of: row.ref.name, titled: shortName, colour, state.monitor)
         }
         return Preview(
             detail: detail(ref, state), charts: [TimeChart("Memory", series)], aside: NodeLinksView.aside(state))
@@ -74,6 +78,7 @@ package struct NodesPanel: ListPanel {
         .queues("Queues led by \(ref.name)", state) { ($0.leader ?? $0.node) == ref.id.name }
     }
 
+    /// A chart line of the node's memory use over time, in bytes.
     private static func memory(of node: String, titled title: String, _ role: ThemeRole, _ monitor: MonitorState)
         -> TimeChart.Series
     {

@@ -12,10 +12,12 @@ package struct StopAnswer: Sendable {
 
     package var text: String { "\(word): \(reason)" }
 
-    /// Fails if the node is already unavailable, or is the only node.
+    /// Sums up the most serious objections to stopping `node`. Returns nil if the node is already unavailable, or is
+    /// the only node.
     init?(_ node: String, _ monitor: MonitorState) {
         guard monitor.cluster.nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
         let check = StopCheck(of: node, monitor)
+        // The objections are sorted with the most serious answer first.
         guard let answer = check.objections.first?.answer else {
             word = "yes"
             reason = "no queue would stop"

@@ -8,9 +8,13 @@ import WarrenTerminal
 extension Action {
     static let fix = Action(
         name: "fix", defaultKeys: ["r"], label: "fix", description: "apply the change that prevents this loss",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedFinding, .changeByKey], footerRank: 2,
+        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedFinding, .fixableFinding],
+        footerRank: 2,
         run: { state in
-            state.act(on: state.targetFinding) { [.confirm($0.changes == [.spreadLeaders] ? .rebalance : .fix($0))] }
+            state.act(on: state.targetFinding) { finding in
+                let onlySpreadsLeaders = finding.changes == [.spreadLeaders]
+                return [.confirm(onlySpreadsLeaders ? .rebalance : .fix(finding))]
+            }
         })
 
     static let showDrill = Action(
@@ -24,7 +28,8 @@ extension Precondition {
         state.list.target != nil && state.targetFinding == nil ? "this row is not a finding" : nil
     }
 
-    fileprivate static let changeByKey = Precondition { state in
+    /// Requires that the console has a fix for the selected finding, and that the user has the tags to apply it.
+    fileprivate static let fixableFinding = Precondition { state in
         guard let finding = state.targetFinding else { return nil }
         if finding.changes.isEmpty { return "the console cannot fix this. \(finding.remedy)" }
         return finding.changes.lazy.compactMap { Precondition.tag($0.tag).refusal(state) }.first
@@ -43,9 +48,12 @@ extension Mutation {
         return mutation
     }
 
-    /// Makes the changes that a rule asks for, in their order.
+    /// Makes the changes that an audit or upgrade rule asks for, in their order. `title` names `target` in the dialog.
+    ///
+    /// The changes are checked before the confirmation and again before they are sent, so that they cannot undo a
+    /// policy change that was made in the meantime.
     static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> Mutation {
-        @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) {
+        @Sendable func requireUpToDate(_ endpoint: any Inspecting) async throws(EndpointError) {
             for change in changes { try await change.checkCurrent(at: endpoint) }
         }
         return Mutation(
@@ -55,11 +63,11 @@ extension Mutation {
             target: target, changes: changes.map(\.change),
             logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                try await check(endpoint)
+                try await requireUpToDate(endpoint)
                 return BlastRadius { _ in [changes.map(\.sentence).joined(separator: " ")] }
             },
             perform: { context throws(EndpointError) in
-                try await check(context.endpoint)
+                try await requireUpToDate(context.endpoint)
                 for change in changes { try await change.send(to: context.endpoint) }
                 return .accepted
             })

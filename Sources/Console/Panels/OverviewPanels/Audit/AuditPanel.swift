@@ -26,6 +26,8 @@ package struct AuditPanel: ListPanel {
         document.add("audit", state.monitor[AuditResults.list].value?.report.json)
     }
 
+    /// Describes a finding: what is lost and on which path, the remedy, and the drill that shows the loss. Any other
+    /// row gets a single paragraph.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let item = state.auditItem(ref) else { return nil }
         var detail = ObjectDetail()
@@ -36,7 +38,8 @@ package struct AuditPanel: ListPanel {
             detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
         }
         guard let finding = item.finding else {
-            add(item.words, opens: item.grade == nil ? nil : .queue(ref.id))
+            let isAboutQueue = item.grade != nil
+            add(item.summary, opens: isAboutQueue ? .queue(ref.id) : nil)
             return detail
         }
         let grade = item.grade.map { " The queue's grade is \($0.rawValue)." } ?? ""
@@ -65,11 +68,13 @@ package struct AuditPanel: ListPanel {
                 case .exchange: .exchange(id)
                 default: nil
                 }
-            let arrow =
-                depth == 0
-                ? ""
-                : String(repeating: " ", count: min(depth - 1, 6) * 2 + 1)
-                    + "└─\(step.via.isEmpty ? "" : "(\(step.via))")→ "
+            let maxIndentLevels = 6
+            var arrow = ""
+            if depth > 0 {
+                let indent = String(repeating: " ", count: min(depth - 1, maxIndentLevels) * 2 + 1)
+                let label = step.via.isEmpty ? "" : "(\(step.via))"
+                arrow = "\(indent)└─\(label)→ "
+            }
             let text = arrow + (step.isWeak ? "\(Path.mark) " : "") + step.title
             return .row(text, step.isWeak ? finding.severity.role : .dim, opens.map { .init(opens: $0) })
         }
@@ -107,8 +112,8 @@ private let auditColumns: [Column<AuditResults.Item>] = [
     }.styled(.key).id("fix"),
     .field("fix", "whether the console can fix it", flag: \.hasFix),
     .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").minTableWidth(100),
-    .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).minTableWidth(150).wider((200, 110))
-        .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim).id("loss"),
+    .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.summary).minTableWidth(150).wider((200, 110))
+        .drawn { TextWidth.cutEnd($0.summary, $1) }.styled(.dim).id("loss"),
 ]
 
 extension Severity {
@@ -152,7 +157,7 @@ extension AuditResults.Item {
         }
     }
 
-    fileprivate var words: String {
+    fileprivate var summary: String {
         switch content {
         case .finding(let finding): finding.loss
         case .remark(let text, _): text
@@ -163,5 +168,5 @@ extension AuditResults.Item {
 
 private func auditRow(_ item: AuditResults.Item) -> Row<AuditResults.Item> {
     let severity = item.finding?.severity
-    return Row(item.ref, item, words: item.words, role: severity?.role ?? .dim, isUrgent: severity == .critical)
+    return Row(item.ref, item, words: item.summary, role: severity?.role ?? .dim, isUrgent: severity == .critical)
 }

@@ -17,7 +17,7 @@ struct AuditResults: Sendable {
         }
 
         let content: Content
-        /// The grade of its queue; nil if it is not about a queue.
+        /// The grade of the row's queue; nil if the row is not about a queue.
         var grade: Grade?
 
         var finding: Finding? { if case .finding(let finding) = content { finding } else { nil } }
@@ -63,6 +63,8 @@ struct AuditResults: Sendable {
     /// "grade B", or "no grade".
     let grade: String
 
+    /// Lists the findings, then the remarks, then the safe queues. The page's totals also count the rows that
+    /// ``maxOfAKind`` leaves out.
     init(_ report: AuditReport) {
         self.report = report
         var rowsPerRule: [Rule: Int] = [:]
@@ -98,8 +100,8 @@ extension AuditReport {
 }
 
 extension MonitorState {
-    /// The critical findings of the newest audit, whether the overview or the Audit panel has made it; nil if there is
-    /// none.
+    /// The number of critical findings in the newest audit, whether the overview or the Audit panel ran it, and when
+    /// that audit was read. Nil if there has been no audit.
     var criticalRisks: (count: Int, sampledAt: Duration)? {
         let overviewAudit = self[AuditResults.risks]
         let panelAudit = self[AuditResults.list]

@@ -39,6 +39,7 @@ package struct DiagnosisPanel: ListPanel {
 
     package static func clients(_ state: any PanelContext) -> [Client] { state.clientsAtFault }
 
+    /// Refuses an action that needs a selection if there is none, and a remedy that does not fix the selected problem.
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
         guard action.needsSelection || remedies.contains(action) else { return nil }
         guard state.list.target != nil else { return noTarget }
@@ -48,6 +49,7 @@ package struct DiagnosisPanel: ListPanel {
         return isRemedy && !lacksClient ? nil : "that action does not fix this problem"
     }
 
+    /// Makes the open action show the "Why?" view of the selected row itself, and not the object that has the problem.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .open, state.list.opened == nil, let selection = state.list.selection else { return nil }
         return [.open(selection)]
@@ -72,7 +74,7 @@ package struct DiagnosisPanel: ListPanel {
 private struct ListedProblem: Sendable, Encodable {
     let ref: ObjectRef
     /// The row's position in the verdict's order, by which the severity column sorts.
-    var place = 0
+    var position = 0
     let level, kind, name, vhost, age, words: String
     let role: ThemeRole
     /// Nil for a muted problem, and for something that was not checked.
@@ -83,11 +85,14 @@ private struct ListedProblem: Sendable, Encodable {
 
     private enum CodingKeys: CodingKey { case level, kind, name, vhost, words }
 
+    /// Lists the alarms, then what was not checked, then the muted problems, then the notes. Each root cause is
+    /// followed by its effects.
     static func all(_ state: any PanelContext) -> [ListedProblem] {
         func rows(_ lines: [Verdict.Line], isMuted: Bool = false) -> [ListedProblem] {
             lines.flatMap { line in
                 line.problems.map { problem in
                     let isRootCause = problem.key == line.problem.key
+                    // A root cause is shown with the severity of its whole line, which takes its effects into account.
                     let severity = isRootCause ? line.severity : problem.severity
                     return ListedProblem(
                         ref: problem.ref, level: isMuted ? "muted" : severity.rawValue, kind: problem.kind.rawValue,
@@ -105,7 +110,7 @@ private struct ListedProblem: Sendable, Encodable {
                 words: "not checked: " + $0.reason, role: .text)
         }
         var all = rows(verdict.alarms) + gaps + rows(verdict.muted, isMuted: true) + rows(verdict.notes)
-        for place in all.indices { all[place].place = place }
+        for position in all.indices { all[position].position = position }
         return all
     }
 }
@@ -114,7 +119,7 @@ private let problemColumns: [Column<ListedProblem>] = [
     .searched(\.name),
     .name("OBJECT", 21, "the affected object; └ marks an effect of the problem above", \.name).field("name", "its name")
         .keptWhole,
-    .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; note: no alarm", \.place)
+    .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; note: no alarm", \.position)
         .aligned(right: false).written(\.levelWord).styled(\.role).id("severity"),
     .field("severity", "critical, warning, note, muted or unknown", text: \.levelWord),
     .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim)
@@ -129,12 +134,15 @@ private let problemColumns: [Column<ListedProblem>] = [
 ]
 
 extension Gap {
+    /// The row of this gap in the Diagnosis panel. Digits are left out of its name, so that the row keeps its identity
+    /// when a count in the subject changes.
     package var ref: ObjectRef {
         ObjectRef(.diagnosis, ObjectID(vhost: "", name: "not checked: " + subject.filter { !$0.isNumber }))
     }
 }
 
 extension Remedy.Action {
+    /// The console action that carries out this remedy.
     var action: Action {
         switch self {
         case .closeConnection: .closeConnection
@@ -155,7 +163,8 @@ extension PanelContext {
         ref.panel == .diagnosis ? problems.lines[ref] : nil
     }
 
-    /// The object that a row stands for.
+    /// The object that a row stands for. For a problem, this is the affected object, such as a queue. A row of any
+    /// other panel stands for itself.
     package func object(at ref: ObjectRef) -> ObjectRef? {
         ref.panel == .diagnosis ? problem(at: ref)?.problem.target : ref
     }
@@ -163,10 +172,12 @@ extension PanelContext {
     /// The selected or open problem. If the selected row is an object, such as a queue, its first problem.
     var selectedProblem: Verdict.Line? {
         guard let ref = panel == .overview ? OverviewPanel.selection(self) : list.target else { return nil }
-        return problem(at: problems[ref].first?.ref ?? ref)
+        let firstProblemOfObject = problems[ref].first?.ref
+        return problem(at: firstProblemOfObject ?? ref)
     }
 
-    /// The clients whose connections should be closed to fix the selected problem.
+    /// The clients whose connections should be closed to fix the selected problem. Empty outside the two panels that
+    /// list problems, and if a channel is selected, because closing then applies to that channel's connection.
     var clientsAtFault: [Client] {
         guard panel == .overview || panel == .diagnosis, targetObject?.panel != .channels,
             let cause = selectedProblem?.problem.cause,
@@ -175,7 +186,8 @@ extension PanelContext {
         return cause.clients.uniqued(on: \.connection)
     }
 
-    /// The name of a problem's subject, after its vhost if another problem's subject has the same name.
+    /// The name of a problem's subject. It is prefixed with the vhost if an object of the same name in another vhost
+    /// also has a problem.
     package func name(of problem: Problem) -> String {
         let isAmbiguous = verdict.alarms.contains {
             $0.problem.subject.name == problem.subject.name && $0.problem.subject.vhost != problem.subject.vhost

@@ -22,12 +22,13 @@ extension Action {
         ], footerRank: 5,
         run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })
 
+    /// Unmutes a muted problem and its effects. For any other problem, opens a menu that asks how long to mute it.
     private static func toggleMute(of line: Verdict.Line, _ state: any PanelContext) -> [PanelEffect] {
         let problemName = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
         let isMuted = state.muting.mutedUntil(line.problem) != nil
         if isMuted {
             return [
-                .mute { for problem in line.problems { $0.unmute(problem.key) } },
+                .mute { mutes in for problem in line.problems { mutes.unmute(problem.key) } },
                 .note("\(problemName) is no longer muted"),
             ]
         }
@@ -38,7 +39,7 @@ extension Action {
             let now = state.wallTime
             let end = time.seconds.map { now + $0 }
             return [
-                .mute { for problem in line.problemsOfSubject { $0.mute(problem, until: end, now: now) } },
+                .mute { mutes in for problem in line.problemsOfSubject { mutes.mute(problem, until: end, now: now) } },
                 .note("\(problemName) is muted \(time.text), unless it gets worse"),
             ]
         }

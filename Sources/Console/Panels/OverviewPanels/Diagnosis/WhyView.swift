@@ -17,7 +17,8 @@ struct WhyView {
     private var box: TitledBox
     private var chart: Chart?
 
-    /// Returns nil if the problem has ended.
+    /// Builds the view for a row of the Diagnosis panel: a problem, or something that was not checked. Returns nil if
+    /// the problem has ended.
     init?(_ ref: ObjectRef, _ state: any PanelContext) {
         self.state = state
         detail.needsWholeWidth = true
@@ -28,7 +29,6 @@ struct WhyView {
             return
         }
         let problem = line.problem
-        let cause = line.problem.cause
         let since =
             "since \(state.clock.time(state.monitor.wallClock + problem.begin))"
             + (problem.isBeginKnown ? "" : " or earlier")
@@ -37,6 +37,14 @@ struct WhyView {
             count: problem.subject.vhost.isEmpty ? nil : "in " + problem.subject.vhost, note: since,
             isFocused: true, titleRole: line.severity.role)
         chart = problem.chart
+        addExplanation(of: line)
+        addRemedies(of: line)
+    }
+
+    /// Adds the problem's summary, its cause, the evidence, its effects and what will happen next.
+    private mutating func addExplanation(of line: Verdict.Line) {
+        let problem = line.problem
+        let cause = problem.cause
         add(
             problem.summary.capitalizedFirst(unless: cause.clients.map(\.name)) + ".", line.severity.role,
             opens: problem.target)
@@ -53,18 +61,21 @@ struct WhyView {
             detail.head("WHAT WILL HAPPEN")
             add(outlook)
         }
-        detail.head("WHAT YOU CAN DO")
-        for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
-        let muteDuration = state.muting.mutedUntil(problem).map {
-            $0.isFinite
-                ? "until \(state.clock.dayAndTime($0))" : "permanently"
-        }
-        add(
-            muteDuration.map { "Unmute this problem; it is muted \($0)." }
-                ?? "Mute this problem, unless it gets worse.",
-            key: .mute)
     }
 
+    /// Adds what the user can do. The last entry offers to mute or unmute the problem.
+    private mutating func addRemedies(of line: Verdict.Line) {
+        detail.head("WHAT YOU CAN DO")
+        for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
+        if let muteEnd = state.muting.mutedUntil(line.problem) {
+            let duration = muteEnd.isFinite ? "until \(state.clock.dayAndTime(muteEnd))" : "permanently"
+            add("Unmute this problem; it is muted \(duration).", key: .mute)
+        } else {
+            add("Mute this problem, unless it gets worse.", key: .mute)
+        }
+    }
+
+    /// Adds a paragraph, wrapped to the panel's width. If `opens` is given, the first line links to that object.
     private mutating func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
         let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
         let link = opens.map { ObjectDetail.Link(opens: $0) }
@@ -88,14 +99,17 @@ struct WhyView {
         return chart == nil || room < Self.chartRows.lowerBound ? 0 : min(room, Self.chartRows.upperBound)
     }
 
+    /// How many lines of the text are on the screen.
     var textRows: Int { max(1, min(state.panelSize.rows - 2, detail.lines.count)) }
 
+    /// Draws the scrollable text in a box, and the chart below it if there is room.
     func draw(_ canvas: inout Canvas) {
         var box = box
         let area = Rect(canvas.size).top(chartHeight == 0 ? canvas.size.rows : textRows + 2)
         let top = state.list.detail.top(height: textRows, count: detail.lines.count)
-        if detail.lines.count > top + textRows {
-            box.note = "\(detail.lines.count - top - textRows) more"
+        let linesBelow = detail.lines.count - top - textRows
+        if linesBelow > 0 {
+            box.note = "\(linesBelow) more"
             box.noteRole = .key
         }
         box.drawBorder(in: area, &canvas)
@@ -112,9 +126,9 @@ struct WhyView {
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
         // The axis assumes a span of one minute, so scale each age to the span that this chart really covers.
-        let axis = TimeAxis(span: .minute, marks: []) {
-            state.clock.time(
-                state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))
+        let axis = TimeAxis(span: .minute, marks: []) { age in
+            let shareOfSpan = age / ChartSpan.minute.length
+            return state.clock.time(state.monitor.wallClock + chart.end - (chart.end - chart.start) * shareOfSpan)
         }
         let plot = Plot([line], chart.figure.unit)
         let chartArea = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)

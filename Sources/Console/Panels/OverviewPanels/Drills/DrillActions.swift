@@ -38,7 +38,8 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Runs drills one after the other: on the console's broker, or each on a cluster of its own.
+    /// Runs drills one after the other. If `isHere` is true, they run on the console's broker. Otherwise each runs on a
+    /// throw-away cluster of its own.
     static func runDrills(_ drills: [Drill], isHere: Bool) -> Mutation {
         let title = drills.count == 1 ? drills[0].rawValue : "all drills"
         return Mutation(
@@ -54,15 +55,22 @@ extension Mutation {
                 }
             },
             willStart: { _ in
-                [DrillsPanel.change { $0.reports.running = drills.first.map { ($0, isHere) } }, .status(nil)]
+                let markRunning = DrillsPanel.change { panel in
+                    panel.reports.running = drills.first.map { drill in (drill, isHere) }
+                }
+                return [markRunning, .status(nil)]
             },
             perform: { context throws(EndpointError) in
                 guard let runner = isHere ? context.drills.here : context.drills.apart else {
                     throw .notBegun("the drill", reason: "this console has no AMQP client")
                 }
                 for drill in drills where !Task.isCancelled {
+                    // An empty report replaces that of the previous run.
                     context.post([.storeDrillReport(DrillReport(drill))])
-                    context.post([.storeDrillReport(await runner.run(drill) { context.post([.storeDrillReport($0)]) })])
+                    let finalReport = await runner.run(drill) { partialReport in
+                        context.post([.storeDrillReport(partialReport)])
+                    }
+                    context.post([.storeDrillReport(finalReport)])
                 }
                 return .accepted
             },
@@ -72,6 +80,7 @@ extension Mutation {
             })
     }
 
+    /// Marks the run as ended and, unless it failed or was stopped, shows the worst verdict in the status line.
     private static func effectsAfterRunning(
         _ drills: [Drill], title: String, _ result: Result<MutationResult, EndpointError>, _ state: any PanelContext
     ) -> [PanelEffect] {

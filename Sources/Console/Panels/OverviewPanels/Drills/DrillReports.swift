@@ -1,7 +1,7 @@
 package import WarrenDrillModel
 package import WarrenPanelKit
 
-/// The last report of each drill, and the drill that runs.
+/// The last report of each drill, and which drill is running.
 package struct DrillReports: Sendable {
     /// A drill with its last report, if it has one.
     package struct Entry: Sendable, Encodable {
@@ -14,6 +14,7 @@ package struct DrillReports: Sendable {
     package var entries = Drill.allCases.map { Entry(drill: $0) }
     /// The drill that runs or begins next, and whether it uses the console's broker.
     package var running: (drill: Drill, isHere: Bool)?
+    /// Whether the user has stopped the run, and the drill is still cleaning up.
     var isStopping = false
 
     subscript(ref: ObjectRef) -> Entry? { entries.first { .drill($0.drill) == ref } }

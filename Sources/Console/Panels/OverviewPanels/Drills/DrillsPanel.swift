@@ -28,6 +28,7 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
 
     package init() {}
 
+    /// Describes the running drill and how to stop it. The console cannot switch to another broker during a drill.
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let (drill, isHere) = state.drills.running else { return nil }
         let name = "drill \(drill.rawValue)"
@@ -41,6 +42,7 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
 
     package static func freshness(_ state: any PanelContext) -> Freshness { Freshness(state.monitor.overview) }
 
+    /// Shows the drill's claim, followed by its last report or, if it has not run yet, by the keys that run it.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let entry = state.drills[ref] else { return nil }
         let width = min(state.panelSize.columns - 6, 130)
@@ -51,8 +53,9 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
         detail.needsWholeWidth = true
         if let report = entry.report {
             if entry.isHere, !report.broker.isEmpty { detail.lines += paragraph("On \(report.broker).", .dim) }
-            detail.lines += report.lines(width: width) { TextWidth.wrap($0, $1) }.map {
-                $0.text.isEmpty ? .empty : .row($0.text, $0.tone.role, nil)
+            let reportLines = report.lines(width: width) { text, columns in TextWidth.wrap(text, columns) }
+            for line in reportLines {
+                detail.lines.append(line.text.isEmpty ? .empty : .row(line.text, line.tone.role, nil))
             }
         } else {
             detail.lines += paragraph(

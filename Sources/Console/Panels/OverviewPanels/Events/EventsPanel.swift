@@ -37,7 +37,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     package var history = EventHistory()
 
-    /// Newest first.
+    /// The events with their numbers, newest first. The count starts at the first event ever, including dropped ones.
     private var numbered: [Entry] {
         zip(history.dropped..., history.events).map(Entry.init).sorted {
             ($0.event.time, $0.number) > ($1.event.time, $1.number)
@@ -46,10 +46,12 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     package init() {}
 
+    /// Reports the list as always up to date, because the events are recorded by the console and not polled.
     package static func freshness(_ state: any PanelContext) -> Freshness {
         Freshness(Sample(value: 0, sampledAt: state.viewedAt))
     }
 
+    /// The event whose number is the name of `ref`; nil if it has been dropped from the history.
     private static func event(_ ref: ObjectRef?, _ state: any PanelContext) -> LoggedEvent? {
         guard let ref, let number = Int(ref.id.name) else { return nil }
         let history = state[Self.self].history
@@ -69,13 +71,16 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
         return detail
     }
 
+    /// Makes the open action show the console as it was at the time of the selected event.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .open, let event = Self.event(state.list.target, state) else { return nil }
+        let concernsFailover = event.kind == .node || event.kind == .leader
         // Travel to the event's time or shortly after: an event is dated to when it began, which is a little before the
         // console showed it.
-        return [.travel(to: event.time, in: [.node, .leader].contains(event.kind) ? .failover : .overview)]
+        return [.travel(to: event.time, in: concernsFailover ? .failover : .overview)]
     }
 
+    /// Records what has changed on the live broker, and reloads the list if it is open and has new events.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let countBefore = history.dropped + history.events.count
         if !state.isReplay { history.observe(state.liveMonitor) }

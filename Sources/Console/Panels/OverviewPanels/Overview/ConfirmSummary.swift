@@ -7,8 +7,9 @@ import WarrenMonitor
 
 /// What the channels report about publisher confirms. Publishes and confirms are compared on confirming channels only.
 struct ConfirmSummary: Sendable {
-    /// `confirming` is the number of channels in confirm mode, and `rate` is their total confirms per second.
-    private(set) var confirming = 0
+    /// The number of channels in confirm mode.
+    private(set) var confirmingChannelCount = 0
+    /// The confirms per second of all those channels together.
     private(set) var rate: Double?
     /// Publishes that are waiting for a confirm. Nil on LavinMQ, where this cannot be computed: it counts only confirm
     /// frames (acks and nacks alike), and one frame may cover many publishes.
@@ -20,14 +21,15 @@ struct ConfirmSummary: Sendable {
     /// Channels that publish without confirms or transactions, the busiest first.
     private(set) var channelsWithoutConfirms: [ChannelInfo] = []
 
-    /// Returns nil if there is no recent list of channels, or if the broker's statistics are off.
+    /// Sums up the loaded channels. Returns nil if there is no recent list of channels, or if the broker's statistics
+    /// are off.
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
         if monitor.capabilities?.product != .lavinMQ { waiting = 0 }
         overdueChannelCount = monitor.problems.open.count { $0.kind == .unconfirmed }
         for channel in page.items {
             if channel.confirm == true {
-                confirming += 1
+                confirmingChannelCount += 1
                 waiting? &+= channel.messagesUnconfirmed ?? 0
                 if let confirms = channel.messageStats?.confirm?.rate { rate = (rate ?? 0) + confirms }
                 refused += channel.refusedRate ?? 0

@@ -53,19 +53,27 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    /// Builds the rows from the monitor's data. The `selected` queue is always listed, so that the selection cannot
-    /// jump to another queue just before a key press.
+    /// Builds the rows from the monitor's data. The `selected` queue is listed even if it is a retry queue, so that the
+    /// selection cannot jump to another queue just before a key press.
     init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
-        fill(monitor, rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue })
+        let listedRows = rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue }
+        addQueues(listedRows)
+        addUnacked(listedRows)
+        addClients(monitor)
         addRoutes(monitor, rows, problems)
     }
 
-    private mutating func fill(_ monitor: MonitorState, _ rows: [QueueRow]) {
+    /// Fills ``queues``: the most urgent first, then the busiest, then the fullest.
+    private mutating func addQueues(_ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
             return [row.urgency, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
         }
+    }
+
+    /// Fills ``unacked``. The ranks are coarse, so that small changes do not reorder the rows.
+    private mutating func addUnacked(_ rows: [QueueRow]) {
         let consumedQueues = rows.filter {
             let holdsDeliveries = ($0.queue.messagesUnacknowledged ?? 0) > 0
             let mayHoldDeliveries = $0.unackedLimit != nil && $0.unackedLimit != .messages(0)
@@ -74,9 +82,13 @@ struct Dashboard: Sendable {
         unacked = Self.ordered(consumedQueues, name: \.id) { row in
             let meanUnacked = Self.mean(row.points) { $0.unacknowledged } ?? 0
             let quartersOfPrefetch = row.prefetch.map { Int(min(max(0, meanUnacked) / Double($0), 1) * 4) } ?? 0
-            let holdsAny = row.queue.messagesUnacknowledged ?? 0 > 0
+            let holdsAny = (row.queue.messagesUnacknowledged ?? 0) > 0
             return [row.isStalled ? 1 : 0, holdsAny ? 1 : 0, quartersOfPrefetch, Self.magnitude(meanUnacked) / 2]
         }
+    }
+
+    /// Fills ``clients`` with the channels that have published or have consumers, the busiest first.
+    private mutating func addClients(_ monitor: MonitorState) {
         let activeChannels = (monitor.channels.value?.items ?? []).filter {
             ($0.messageStats?.publish?.value ?? 0) > 0 || ($0.consumerCount ?? 0) > 0
         }
@@ -93,11 +105,14 @@ struct Dashboard: Sendable {
         unacked = old.unacked.compactMap { currentRows[$0.id] }
     }
 
+    /// Fills ``routes`` with the exchanges that have traffic or bindings. ``queues`` must be filled first, because the
+    /// branches of an exchange follow its order.
     private mutating func addRoutes(_ monitor: MonitorState, _ rows: [QueueRow], _ problems: ShownProblems) {
         let exchanges = monitor.exchanges.value?.items ?? []
         let wiring = monitor.wiring.value
         let (rates, queuePositions) = ratesAndPositions(monitor, rows)
         let defaultExchangeBranches = wiring.map(directBranches) ?? [:]
+        /// One branch for each destination, and a last one for the alternate exchange; nil if the bindings are unknown.
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
             guard !exchange.name.isEmpty else { return defaultExchangeBranches[exchange.vhost.exact] }
             guard let bindings = wiring?.bindings(from: exchange.id) else { return nil }
@@ -106,7 +121,8 @@ struct Dashboard: Sendable {
             }
             let hasKeys = exchange.type != "fanout"
             var branches = byTarget.map { target, bindings in
-                let keys = bindings.prefix(3).map(\.routingKey).filter { hasKeys && !$0.isEmpty }
+                let maxShownKeys = 3
+                let keys = bindings.prefix(maxShownKeys).map(\.routingKey).filter { hasKeys && !$0.isEmpty }
                 return Branch(keys: keys.joined(separator: " "), target: target, rate: rates[target])
             }
             // Use the order of the Queues box. The position is negated because the highest rank comes first.
@@ -146,8 +162,8 @@ struct Dashboard: Sendable {
         return (rates, queuePositions)
     }
 
-    /// For each vhost, the queues that get messages and have no binding, so that only the default exchange can reach
-    /// them.
+    /// The branches of each vhost's default exchange. They lead to the queues that receive messages although they have
+    /// no binding, because those messages can only have come through the default exchange.
     private func directBranches(_ wiring: Wiring) -> [ExactName: [Branch]] {
         guard wiring.hasAllBindings else { return [:] }
         let boundQueueIDs = Set(
@@ -160,7 +176,8 @@ struct Dashboard: Sendable {
         }
     }
 
-    /// Sorts by ranks, the highest first, and then by name.
+    /// Sorts the items by their first rank, the highest first. Ties are broken by the following ranks, and then by
+    /// name.
     private static func ordered<Item, Name: Comparable>(
         _ items: [Item], name: (Item) -> Name, ranks: (Item) -> [Int]
     ) -> [Item] {
@@ -171,6 +188,7 @@ struct Dashboard: Sendable {
         }.map { items[$0] }
     }
 
+    /// The mean of a figure over the latest ``meanSamples`` points; nil if none of them has the figure.
     private static func mean<Point>(_ points: Ring<Point>, _ figure: (Point) -> Double?) -> Double? {
         var sum = 0.0
         var count = 0.0

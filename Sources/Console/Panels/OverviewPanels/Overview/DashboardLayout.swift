@@ -6,15 +6,15 @@ import WarrenTerminal
 /// rows that they need. Spare rows make the charts taller, and then add boxes. A small panel stacks the boxes that fit.
 package struct DashboardLayout {
     /// The smallest panel with a full layout.
-    private static let full = Size(columns: 72, rows: 17)
+    private static let minFullSize = Size(columns: 72, rows: 17)
     /// The rows that the top and bottom border of a box take.
-    private static let frame = 2
+    private static let borderRows = 2
     /// The minimum height, in rows, of the optional boxes that only a large screen shows.
-    private static let minExtra = 4
+    private static let minExtraBoxHeight = 4
     /// The minimum width, in columns, of the Exchanges box, which stands beside the Queues box.
-    private static let minSide = 28
+    private static let minExchangesWidth = 28
     /// The minimum width, in columns, of the Unacked box, which must fit queue names and meters.
-    private static let minUnacked = 32
+    private static let minUnackedWidth = 32
 
     /// The boxes on the screen.
     private(set) var areas: [DashboardBox: Rect] = [:]
@@ -24,30 +24,39 @@ package struct DashboardLayout {
     /// Whether the first row shows the message totals, which it does if the Messages box does not fit.
     private(set) var hasTotalsLine = false
 
+    /// Divides the panel's height among the four bands, or stacks the boxes if the panel is too small for them.
+    ///
     /// - Parameters:
     ///   - size: The size of the panel.
     ///   - focus: The box that must be on the screen.
     ///   - queuesWidth: The columns that the box of queues needs to show whole names.
-    ///   - wanted: Returns the rows that a box needs to show everything.
-    init(_ size: Size, focus: DashboardBox, queuesWidth: Int = 0, wanted: (DashboardBox) -> Int) {
-        if size.columns < Self.full.columns || size.rows < Self.full.rows {
-            stack(size, focus: focus, wanted: wanted)
+    ///   - wantedRows: Returns the rows that a box needs to show everything.
+    init(_ size: Size, focus: DashboardBox, queuesWidth: Int = 0, wantedRows: (DashboardBox) -> Int) {
+        if size.columns < Self.minFullSize.columns || size.rows < Self.minFullSize.rows {
+            stack(size, focus: focus, wantedRows: wantedRows)
             return
         }
         let width = size.columns
         let height = size.rows
-        let nodesHeight = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
+        // The nodes and the problems are sized first. Each is capped, so that it cannot crowd out the other bands.
+        let maxNodeRows = height < 26 ? 1 : height / 7
+        let nodesHeight = Self.borderRows + min(wantedRows(.nodes), maxNodeRows)
         let minTopHeight = height < 22 ? 4 : max(5, height / 4)
-        let problemsHeight =
-            Self.frame + min(wanted(.attention), max(4, height / 4), height - nodesHeight - minTopHeight - 8)
+        let minMiddleHeight = 6
+        let roomForProblems = height - nodesHeight - minTopHeight - minMiddleHeight - Self.borderRows
+        let problemsHeight = Self.borderRows + min(wantedRows(.attention), max(4, height / 4), roomForProblems)
+
+        // The top band gets what the lists of the middle band do not need, up to a third of the panel.
         let remainingHeight = height - nodesHeight - problemsHeight
-        let queuesHeight = Self.frame + wanted(.queues)
-        let exchangesHeight = Self.frame + wanted(.exchanges)
+        let queuesHeight = Self.borderRows + wantedRows(.queues)
+        let exchangesHeight = Self.borderRows + wantedRows(.exchanges)
         var topHeight = max(minTopHeight, min(height / 3, remainingHeight - max(queuesHeight, exchangesHeight)))
         // If the rows under the queue list are too few for a queue's charts, shrink the top band until those charts
         // fit, so that no rows stay blank.
-        if remainingHeight - topHeight > queuesHeight, remainingHeight - queuesHeight - Self.minExtra >= minTopHeight {
-            topHeight = min(topHeight, remainingHeight - queuesHeight - Self.minExtra)
+        let hasRowsUnderQueues = remainingHeight - topHeight > queuesHeight
+        let topHeightWithQueueCharts = remainingHeight - queuesHeight - Self.minExtraBoxHeight
+        if hasRowsUnderQueues, topHeightWithQueueCharts >= minTopHeight {
+            topHeight = min(topHeight, topHeightWithQueueCharts)
         }
         let middleHeight = remainingHeight - topHeight
 
@@ -56,12 +65,12 @@ package struct DashboardLayout {
         areas[.nodes] = Rect(column: 0, row: height - nodesHeight, columns: width, rows: nodesHeight)
 
         let middleBand = Rect(column: 0, row: topHeight + problemsHeight, columns: width, rows: middleHeight)
-        placeMiddleBand(middleBand, queuesWidth: queuesWidth, wanted: wanted)
+        placeMiddleBand(middleBand, queuesWidth: queuesWidth, wantedRows: wantedRows)
     }
 
     /// Places the Messages, Confirms and Unacked boxes side by side.
     private mutating func placeTopBand(width: Int, height: Int) {
-        let unackedWidth = max(Self.minUnacked, width * 35 / 100)
+        let unackedWidth = max(Self.minUnackedWidth, width * 35 / 100)
         let confirmsWidth = min((width - unackedWidth) / 2, width * 3 / 10)
         let messagesWidth = width - confirmsWidth - unackedWidth
         areas[.messages] = Rect(column: 0, row: 0, columns: messagesWidth, rows: height)
@@ -70,55 +79,58 @@ package struct DashboardLayout {
     }
 
     /// Places the queues on the left, and the exchanges and clients on the right. Spare rows go to charts.
-    private mutating func placeMiddleBand(_ band: Rect, queuesWidth: Int, wanted: (DashboardBox) -> Int) {
+    private mutating func placeMiddleBand(_ band: Rect, queuesWidth: Int, wantedRows: (DashboardBox) -> Int) {
         let width = band.columns
-        let queuesHeight = Self.frame + wanted(.queues)
-        let exchangesHeight = Self.frame + wanted(.exchanges)
+        let queuesHeight = Self.borderRows + wantedRows(.queues)
+        let exchangesHeight = Self.borderRows + wantedRows(.exchanges)
         // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
-        let split = min(width - Self.minSide, max(width * 64 / 100, queuesWidth))
+        let split = min(width - Self.minExchangesWidth, max(width * 64 / 100, queuesWidth))
         var leftArea = Rect(column: 0, row: band.row, columns: split, rows: band.rows)
-        // An empty list has nothing to chart, so its box takes the whole height of the band.
-        areas[.queues] = Self.take(wanted(.queues) > 1 ? queuesHeight : band.rows, from: &leftArea)
+        // An empty list, which wants only one row, has nothing to chart. Its box takes the whole height of the band.
+        areas[.queues] = Self.cutTop(wantedRows(.queues) > 1 ? queuesHeight : band.rows, from: &leftArea)
         queueCharts = leftArea.rows > 0 ? leftArea : nil
         var rightArea = Rect(column: split, row: band.row, columns: width - split, rows: band.rows)
-        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchangesHeight : band.rows, from: &rightArea)
-        if rightArea.rows > 0, wanted(.clients) > 1 {
-            areas[.clients] = Self.take(Self.frame + wanted(.clients), from: &rightArea)
+        areas[.exchanges] = Self.cutTop(wantedRows(.exchanges) > 1 ? exchangesHeight : band.rows, from: &rightArea)
+        if rightArea.rows > 0, wantedRows(.clients) > 1 {
+            areas[.clients] = Self.cutTop(Self.borderRows + wantedRows(.clients), from: &rightArea)
         }
         exchangeCharts = rightArea.rows > 0 ? rightArea : nil
     }
 
     /// Cuts rows off the top of an area. Takes the whole area if the rest would be too short for another box.
-    private static func take(_ rows: Int, from area: inout Rect) -> Rect {
-        let rows = area.rows - rows < minExtra ? area.rows : rows
+    private static func cutTop(_ rows: Int, from area: inout Rect) -> Rect {
+        let rows = area.rows - rows < minExtraBoxHeight ? area.rows : rows
         let topPart = Rect(column: area.column, row: area.row, columns: area.columns, rows: rows)
         area = Rect(column: area.column, row: topPart.endRow, columns: area.columns, rows: area.rows - rows)
         return topPart
     }
 
-    /// Stacks the first boxes in the order of the Tab key. The box with the focus is always among them.
-    private mutating func stack(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
-        let order = DashboardBox.allCases.filter { $0 != .clients }
+    /// Lays out a small panel as one column of boxes. The box with the focus gets its rows first, and the others follow
+    /// in the order of the Tab key for as long as they fit.
+    private mutating func stack(_ size: Size, focus: DashboardBox, wantedRows: (DashboardBox) -> Int) {
+        let stackableBoxes = DashboardBox.allCases.filter { $0 != .clients }
         var rows: [DashboardBox: Int] = [:]
         // Reserve one row for the totals line. It is given back below if the Messages box fits.
         var spareRows = size.rows - 1
         // First give each box that fits its minimum height.
-        for box in [focus] + order where rows[box] == nil {
-            let minHeight = Self.frame + min(wanted(box), 3)
+        for box in [focus] + stackableBoxes where rows[box] == nil {
+            let minHeight = Self.borderRows + min(wantedRows(box), 3)
             guard minHeight <= spareRows || box == focus else { continue }
-            rows[box] = min(minHeight, max(0, spareRows))
-            spareRows -= min(minHeight, max(0, spareRows))
+            let height = min(minHeight, max(0, spareRows))
+            rows[box] = height
+            spareRows -= height
         }
         hasTotalsLine = rows[.messages] == nil
         if !hasTotalsLine { spareRows += 1 }
         // Then let the boxes grow with the rows that remain.
-        for box in [focus] + order {
+        for box in [focus] + stackableBoxes {
             guard let currentHeight = rows[box] else { continue }
-            let growth = max(0, min(spareRows, Self.frame + wanted(box) - currentHeight))
+            let growth = max(0, min(spareRows, Self.borderRows + wantedRows(box) - currentHeight))
             rows[box] = currentHeight + growth
             spareRows -= growth
         }
-        rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spareRows)
+        let boxForLeftoverRows = hasTotalsLine ? focus : .messages
+        rows[boxForLeftoverRows, default: 0] += max(0, spareRows)
         placeStacked(heights: rows, width: size.columns)
     }
 

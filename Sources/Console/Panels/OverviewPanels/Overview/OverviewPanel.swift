@@ -47,7 +47,7 @@ package struct OverviewPanel: BackgroundPanel {
     package init() {}
 
     /// Returns a placeholder row for the queue that was just declared, until that queue appears in `rows`.
-    private mutating func unlisted(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
+    private mutating func placeholderRows(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
         guard let (id, declaredAt) = declaredQueue, !rows.contains(where: { $0.id == id }),
             (state.monitor.queues.sampledAt ?? declaredAt) - declaredAt < Self.maxListingTime
         else {
@@ -57,6 +57,7 @@ package struct OverviewPanel: BackgroundPanel {
         return [QueueRow(QueueInfo(vhost: id.vhost, name: id.name), QueueContext(state))]
     }
 
+    /// Moves the focus to `box` and selects `ref` in it. If `ref` is nil, the box keeps its previous selection.
     package mutating func select(_ ref: ObjectRef?, in box: DashboardBox) {
         chosenBox = box
         if let ref { chosenRows[box] = ref }
@@ -87,10 +88,11 @@ package struct OverviewPanel: BackgroundPanel {
         select(newQueue, in: .queues)
         declaredQueue = (newQueue.id, state.now)
         monitorDidUpdate(state, hasSameLists: false)
+        // The overview has taken over the selection, so the Queues panel need not wait for the queue any more.
         return [.await(nil, in: .queues)] + effects
     }
 
-    /// Records the traffic, and makes the rows of the overview if it is open.
+    /// Records the traffic, and rebuilds the rows if the overview is open and the lists have changed.
     package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
         if !state.showsPast {
             traffic.record(state.monitor)
@@ -103,11 +105,12 @@ package struct OverviewPanel: BackgroundPanel {
         let previousDashboard = dashboard
         let rows = state.loadedQueues
         dashboard = Dashboard(
-            state.monitor, queues: rows + unlisted(among: rows, state), selected: chosenRows[.queues]?.id,
+            state.monitor, queues: rows + placeholderRows(among: rows, state), selected: chosenRows[.queues]?.id,
             problems: state.problems)
         if state.dialog?.freezesRows == true { dashboard.keepOrder(of: previousDashboard) }
     }
 
+    /// The clients whose connections would be closed: the selected channel's, or those that cause the selected problem.
     package static func clients(_ state: any PanelContext) -> [Client] {
         let target = target(state)
         return target?.panel == .channels ? ChannelsPanel.clients(of: target, state.monitor) : state.clientsAtFault
@@ -127,7 +130,8 @@ package struct OverviewPanel: BackgroundPanel {
     /// else the Queues box.
     package static func focus(_ state: any PanelContext) -> DashboardBox {
         guard let box = state[Self.self].chosenBox else {
-            return state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention
+            let isAllWell = state.verdict.alarms.isEmpty && state.problem == nil
+            return isAllWell ? .queues : .attention
         }
         // The Clients box exists only on a large screen, and the terminal may have shrunk since it was chosen.
         let isOffScreen = box == .clients && layout(state, focus: .queues).areas[box] == nil
@@ -158,6 +162,8 @@ package struct OverviewPanel: BackgroundPanel {
 
     package static func target(_ state: any PanelContext) -> ObjectRef? { selection(state).flatMap(state.object) }
 
+    /// Refuses one of the ``rowActions`` if the selected object is of the wrong kind. Closing connections is also
+    /// allowed for a problem that clients cause.
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
         if action == .closeConnection, !state.clientsAtFault.isEmpty { return nil }
         guard let kinds = rowActions.first(where: { $0.action == action })?.kinds else { return nil }
@@ -169,9 +175,12 @@ package struct OverviewPanel: BackgroundPanel {
         return nil
     }
 
+    /// Handles moving, filtering and opening in the focused box. Returns nil for any other action, which then runs as
+    /// usual.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         let box = Self.focus(state)
         let ref = Self.selection(state)
+        // The keys that move the selection stay within the focused box.
         if let step = action.step?.lines(height: Self.slots(of: box, state).count) {
             let targets = box.view(state).targets
             guard let currentIndex = targets.firstIndex(where: { $0 == ref }) else { return [] }
@@ -183,14 +192,16 @@ package struct OverviewPanel: BackgroundPanel {
         // Remember the row, so that it stays selected during the action even if the rows are reordered.
         if action.needsSelection { select(ref, in: box) }
         guard action == .open else { return nil }
+        // A problem opens its "Why?" view. Any other row opens the panel that shows its subject in full.
         if ref == AttentionBox.audit { return [.enter(.audit, at: nil)] }
         if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
         let isListedInPanel = ref?.panel == box.panel && box != .attention
         return [.enter(box.panel, at: isListedInPanel ? ref : nil)]
     }
 
-    /// Moves the focus to the next or the previous box. A small screen brings that box into view.
-    fileprivate static func turn(_ step: Int, _ state: any PanelContext) -> [PanelEffect] {
+    /// Moves the focus to the next box (1) or the previous one (-1), wrapping around. The Clients box is skipped if the
+    /// screen has no room for it. A small screen brings any other box into view.
+    fileprivate static func moveFocus(by step: Int, _ state: any PanelContext) -> [PanelEffect] {
         let currentBox = focus(state)
         let hasClients = layout(state, focus: currentBox).areas[.clients] != nil
         let boxes = DashboardBox.allCases.filter { $0 != .clients || hasClients }
@@ -200,16 +211,18 @@ package struct OverviewPanel: BackgroundPanel {
 
     /// A click focuses a box and selects a row. A click on the selected row opens it.
     package mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]? {
-        func hits(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
+        func contains(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
             (area.column..<area.endColumn).contains(column) && (area.row..<area.endRow).contains(row)
         }
         let focusedBox = Self.focus(state)
         let selectedRef = Self.selection(state)
         guard
-            let (box, area) = Self.layout(state, focus: focusedBox).areas.first(where: { hits($0.value, column, row) })
+            let (box, area) = Self.layout(state, focus: focusedBox).areas.first(where: {
+                contains($0.value, column, row)
+            })
         else { return [] }
         let inside = TitledBox.inside(area)
-        let slot = Self.slots(of: box, state).first { hits($0.area, column - inside.column, row - inside.row) }
+        let slot = Self.slots(of: box, state).first { contains($0.area, column - inside.column, row - inside.row) }
         select(slot?.ref, in: box)
         let wasAlreadySelected = box == focusedBox && slot != nil && slot?.ref == selectedRef
         return [.selectionMoved] + (wasAlreadySelected ? [.perform(.open)] : [])
@@ -225,6 +238,7 @@ package struct OverviewPanel: BackgroundPanel {
             draw(box, in: area, hasFocus: box == focus && !state.isSnapshot, state, &canvas)
         }
         if let area = layout.queueCharts {
+            // Chart the queue that is selected in the focused box, or else the one selected in the Queues box.
             let selected = target(state).flatMap { $0.panel == .queues ? $0 : nil } ?? selection(in: .queues, state)
             drawCharts(of: selected, state, in: area, &canvas)
         }
@@ -240,6 +254,7 @@ package struct OverviewPanel: BackgroundPanel {
         TimeChart.draw(state.charts(of: ref), of: ref.name, state, in: area, &canvas)
     }
 
+    /// Draws one box with its border, and highlights its selected row if it has the focus.
     private static func draw(
         _ box: DashboardBox, in area: Rect, hasFocus: Bool, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
@@ -251,13 +266,16 @@ package struct OverviewPanel: BackgroundPanel {
         border.key = state.isSnapshot ? nil : border.key ?? state.keyName(opening: box.panel)
         border.isFocused = hasFocus
         canvas.draw(border, in: area) { view.draw(slots, &$0) }
+        // The box of problems dims its own lines, so that its explanation of why the data is old keeps its colour.
         if box != .attention, state.showsOldFigures || view.isStale { canvas.restyle(inside, .stale) }
         guard hasFocus, let slot = slots.first(where: { $0.ref == selectedRef })?.area else { return }
+        // The highlight extends one column into the padding on each side.
         let line = Rect(
             column: inside.column + slot.column - 1, row: inside.row + slot.row, columns: slot.columns + 2, rows: 1)
         highlightSelection(line, &canvas)
     }
 
+    /// Puts a ">" at the start of the line and gives it the selection's background, while keeping the text's colours.
     private static func highlightSelection(_ line: Rect, _ canvas: inout Canvas) {
         canvas.put(">", .key, column: line.column, row: line.row)
         let selectionStyle = canvas.style(.selection)
@@ -280,19 +298,20 @@ extension Action {
         name: "next-box", defaultKeys: [.tab], label: "next box",
         description: "move the focus to the next box",
         group: .move, footerRank: 1,
-        run: { OverviewPanel.turn(1, $0) })
+        run: { OverviewPanel.moveFocus(by: 1, $0) })
 
     static let previousBox = Action(
         name: "previous-box", defaultKeys: [.backTab], label: "previous box",
         description: "move the focus to the previous box",
         group: .move,
-        run: { OverviewPanel.turn(-1, $0) })
+        run: { OverviewPanel.moveFocus(by: -1, $0) })
 
 }
 
 extension PanelContext {
 
-    /// All loaded queues with their consumers, even if their list is filtered.
+    /// All loaded queues, including those that the Queues panel's filter hides. A queue that has consumers but no
+    /// details of them gets those details from the broker's list of consumers.
     fileprivate var loadedQueues: [QueueRow] {
         let wiring = monitor.wiring.value
         let context = QueueContext(self)

@@ -11,23 +11,25 @@ import WarrenQueuePanels
 /// names are kept.
 struct QueueRanking: Sendable {
     /// How many of the busiest queues are requested.
-    static let places = 20
+    static let busiestCount = 20
     private static let minInterval: Duration = .seconds(120)
     /// The pause before the next request is at least this many times as long as the broker took to answer the last one.
     private static let replyTimeFactor = 100
 
-    private var byCounts: [QueueID] = []
+    private var fullest: [QueueID] = []
+    /// When the counts were sampled from which ``fullest`` was taken.
     private var countedAt: Duration?
     private var busiest: [QueueID] = []
     private var vhost: String?
     /// When the pending request was sent; nil if none is pending.
     private var askedAt: Duration?
+    /// The earliest time for the next request.
     private var dueAt = Duration.zero
     /// When the broker last ranked by rate; nil if it has not.
     private(set) var rankedAt: Duration?
 
     /// The queues to read besides those on the screen.
-    var candidates: [QueueID] { busiest + byCounts }
+    var candidates: [QueueID] { busiest + fullest }
 
     /// Updates the ranking by message counts, and returns a request to rank by rate if one is due.
     mutating func update(_ monitor: MonitorState, at now: Duration) -> [PanelEffect] {
@@ -35,14 +37,17 @@ struct QueueRanking: Sendable {
             self = QueueRanking()
             vhost = monitor.wantedQueues.vhost
         }
+        // The monitor has no `counted` if the broker has few enough queues to list them, and then nothing needs
+        // ranking.
         guard let counted = monitor.counted else { return [] }
         if countedAt != monitor.queues.sampledAt {
             countedAt = monitor.queues.sampledAt
-            byCounts = counted.fullest
+            fullest = counted.fullest
         }
-        guard askedAt == nil, now >= dueAt, monitor.status == .live, !monitor.isPaused,
-            (monitor.overview.value?.messageStats.publish?.rate ?? 0) > 0
-        else { return [] }
+        let isDue = askedAt == nil && now >= dueAt
+        let isPolling = monitor.status == .live && !monitor.isPaused
+        let hasPublishes = (monitor.overview.value?.messageStats.publish?.rate ?? 0) > 0
+        guard isDue, isPolling, hasPublishes else { return [] }
         askedAt = now
         return [.request(RankByRate(vhost: vhost))]
     }
@@ -50,6 +55,7 @@ struct QueueRanking: Sendable {
     /// Stores the broker's ranking by rate. `queues` is nil if the broker could not sort; the Queues box then says that
     /// the rates are not ranked.
     mutating func receive(_ queues: [QueueID]?, vhost: String?, at now: Duration) {
+        // Ignore an answer to a request that was sent before the user switched to another vhost.
         guard vhost == self.vhost, let askedAt else { return }
         self.askedAt = nil
         dueAt = now + max(Self.minInterval, (now - askedAt) * Self.replyTimeFactor)
@@ -76,10 +82,12 @@ struct RankByRate: PanelRequest {
         }
     }
 
+    /// The queues with the highest publish rates, without idle ones; nil if the request fails or the broker cannot
+    /// sort.
     private func busiest(at endpoint: any Inspecting) async -> [QueueID]? {
         let request = QueuePageRequest(
-            pageSize: QueueRanking.places, sort: .publishRate, descending: true, vhost: vhost)
+            pageSize: QueueRanking.busiestCount, sort: .publishRate, descending: true, vhost: vhost)
         guard let page = try? await endpoint.queues(request), !page.isUnsorted else { return nil }
-        return page.items.filter { $0.rate(\.publish) ?? 0 > 0 }.map(\.id)
+        return page.items.filter { ($0.rate(\.publish) ?? 0) > 0 }.map(\.id)
     }
 }

@@ -29,7 +29,10 @@ package struct TrafficLog: Sendable {
             points.insert(contentsOf: earlierSamples.map(withZeroRates), at: 0)
         }
         let lastRecordedTime = points.last?.time
-        let newSamples = history.reversed().prefix { sample in lastRecordedTime.map { sample.time > $0 } ?? true }
+        let newSamples = history.reversed().prefix { sample in
+            guard let lastRecordedTime else { return true }
+            return sample.time > lastRecordedTime
+        }
         points += newSamples.reversed().map(withZeroRates)
         if let newestTime = points.last?.time { dropSamples(olderThanAnHourBefore: newestTime) }
     }
@@ -42,7 +45,8 @@ package struct TrafficLog: Sendable {
 }
 
 extension PanelContext {
-    /// Returns a chart line for one of the broker's totals, over the time span that the user has chosen.
+    /// Returns a chart line for one of the broker's totals, over the time span that the user has chosen. `latest` is
+    /// the current value, and `figure` reads the same total from an earlier sample.
     func traffic(_ name: String, _ latest: Double?, _ role: ThemeRole, _ figure: @escaping (OverviewPoint) -> Double?)
         -> Plot.Line
     {

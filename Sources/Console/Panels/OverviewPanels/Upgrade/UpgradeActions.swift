@@ -10,7 +10,7 @@ extension Action {
     static let fixForUpgrade = Action(
         name: "upgrade-fix", defaultKeys: ["r"], label: "fix",
         description: "enable the flag, convert the queue or change the policy",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.fixByKey], footerRank: 2,
+        group: .change, isDangerous: true, needsSelection: true, needs: [.fixableItem], footerRank: 2,
         run: { state in state.act(on: state.upgradeRow(state.list.target)?.item.flatMap(state.fix)) { [.confirm($0)] } }
     )
 
@@ -26,7 +26,8 @@ extension Action {
 }
 
 extension Precondition {
-    fileprivate static let fixByKey = Precondition { state in
+    /// Requires that the console has a fix for the selected row, and that the user has the tags to apply it.
+    fileprivate static let fixableItem = Precondition { state in
         guard let row = state.upgradeRow(state.list.target) else { return nil }
         switch row.item?.fix {
         case nil:
@@ -41,6 +42,7 @@ extension Precondition {
 }
 
 extension PanelContext {
+    /// The mutation that fixes an item and thereby takes it off the checklist; nil if the console cannot fix it.
     fileprivate func fix(_ item: UpgradeChecklist.Item) -> Mutation? {
         var mutation: Mutation
         switch item.fix {
@@ -73,6 +75,7 @@ extension Mutation {
             var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
                 $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
             }
+            // Strip the broker's current policy in the same way. The two are then equal unless it has been edited.
             let settings = currentPolicy?.definition.withoutMirroring ?? [:]
             currentPolicy?.definition = settings
             guard currentPolicy == strippedPolicy else {
@@ -85,16 +88,15 @@ extension Mutation {
 }
 
 extension Mutation {
+    /// Enables a RabbitMQ feature flag. Before the confirmation, it checks that the flag can be enabled and that all
+    /// nodes run the same release.
     static func enableFlag(_ name: String) -> Mutation {
         Mutation(
             words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
             target: ObjectID(vhost: "", name: name), changes: [.enableFeatureFlag],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                guard
-                    let flag = try await (endpoint as? any FeatureInspecting)?.featureFlags().first(where: {
-                        $0.name == name
-                    })
-                else {
+                let flags = try await (endpoint as? any FeatureInspecting)?.featureFlags()
+                guard let flag = flags?.first(where: { $0.name == name }) else {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
@@ -113,7 +115,7 @@ extension Mutation {
             })
     }
 
-    /// - Throws: Unless all nodes are running the same release.
+    /// - Throws: If the nodes run different releases, or if a node is stopped, so that its release is unknown.
     private static func requireOneRelease(at endpoint: any Inspecting) async throws(EndpointError) {
         // Check the nodes' versions too, because RabbitMQ does not mark every flag that would break a
         // mixed-version cluster as unavailable (seen with 4.2.5 and 4.3.6).
@@ -131,6 +133,7 @@ extension Mutation {
 }
 
 extension FeatureFlag {
+    /// Why the console does not enable this flag; nil if it can be enabled.
     fileprivate var enableRefusal: String? {
         switch state {
         case "disabled": isExperimental ? "\(name) is experimental" : nil

@@ -49,6 +49,8 @@ package struct UpgradePanel: ListPanel {
         document.add("upgrade", state.upgradeResults?.checklist.json)
     }
 
+    /// Describes an item of the checklist: what happens if it is ignored, the affected object and clients, and what to
+    /// do. A remark gets a single paragraph.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let row = state.upgradeRow(ref) else { return nil }
         var detail = ObjectDetail()
@@ -57,8 +59,8 @@ package struct UpgradePanel: ListPanel {
             detail.add(paragraph: row.words)
             return detail
         }
-        let words = item.rule.explanation
-        detail.add(paragraph: "\(item.rule.impact.rawValue.capitalizedFirst). \(words.effect)", row.role)
+        let explanation = item.rule.explanation
+        detail.add(paragraph: "\(item.rule.impact.rawValue.capitalizedFirst). \(explanation.effect)", row.role)
         detail.lines.append(.row(item.words, .text, item.object.map { .init(opens: $0) }))
         if item.kind != .connection {
             detail.lines += item.clients.map {
@@ -71,7 +73,7 @@ package struct UpgradePanel: ListPanel {
         if item.fix != nil {
             detail.add(paragraph: "\(state.keyName(of: .fixForUpgrade)) makes the change, after a confirmation.", .dim)
         }
-        detail.add(paragraph: "See \(words.source)", .dim)
+        detail.add(paragraph: "See \(explanation.source)", .dim)
         return detail
     }
 
@@ -95,7 +97,7 @@ package struct UpgradePanel: ListPanel {
 
     private static let columns: [Column<UpgradeRow>] = [
         .name("OBJECT", 26, "the flag, client, queue or policy to deal with", \.title).keptWhole,
-        .count("STEP", 5, 0, "the order in which to fix things", \.place).written { $0.step.map(String.init) ?? "" }
+        .count("STEP", 5, 0, "the order in which to fix things", \.position).written { $0.step.map(String.init) ?? "" }
             .id("step"),
         .text("IF IGNORED", 26, 0, "what happens in the upgrade", \.impact).styled(\.role).id("if-ignored"),
         .text("RULE", 21, 2, "the kind of problem") { $0.item?.rule.rawValue ?? "" }.field(
@@ -115,16 +117,18 @@ struct UpgradeResults: Sendable {
     let checklist: UpgradeChecklist
     let page: Page<UpgradeRow>
 
+    /// Lists the upgrade path, the items of each rule in the order of the fixes, what was not checked, and what to
+    /// check by hand. The page's totals also count the items beyond the limit for each rule.
     init(_ checklist: UpgradeChecklist) {
         self.checklist = checklist
         var rows: [UpgradeRow] = []
         func add(_ texts: [String], _ kind: UpgradeRow.Remark) {
-            for text in texts { rows.append(UpgradeRow(content: .remark(kind, text), place: rows.count)) }
+            for text in texts { rows.append(UpgradeRow(content: .remark(kind, text), position: rows.count)) }
         }
         add(checklist.path.map { [$0] } ?? [], .path)
         for (number, rule) in checklist.rules.enumerated() {
             for item in checklist.items.lazy.filter({ $0.rule == rule }).prefix(AuditResults.maxOfAKind) {
-                rows.append(UpgradeRow(content: .item(item), place: rows.count, step: number + 1))
+                rows.append(UpgradeRow(content: .item(item), position: rows.count, step: number + 1))
             }
         }
         let omittedCount = checklist.items.count - rows.count { $0.item != nil }
@@ -151,7 +155,7 @@ struct UpgradeRow: Sendable, Encodable {
 
     let content: Content
     /// The row's index in the checklist.
-    let place: Int
+    let position: Int
     /// The position of the row's rule in the order of fixes, from 1; nil for a remark.
     var step: Int?
 
@@ -162,7 +166,7 @@ struct UpgradeRow: Sendable, Encodable {
     }
 
     var ref: ObjectRef {
-        item.map(Self.ref) ?? ObjectRef(.upgrade, ObjectID(vhost: "", name: "\(place + 1)"), noun: "remark")
+        item.map(Self.ref) ?? ObjectRef(.upgrade, ObjectID(vhost: "", name: "\(position + 1)"), noun: "remark")
     }
 
     fileprivate var title: String {
@@ -185,10 +189,13 @@ struct UpgradeRow: Sendable, Encodable {
         if case .remark(.gap, _) = content { .warning } else { item?.rule.impact.severity.role ?? .dim }
     }
 
+    /// The text of the DETAILS column: the item's own detail, followed by its clients.
     fileprivate var details: String {
         guard let item else { return words }
-        let clients = item.clients.map {
-            "\(item.kind == .connection ? "" : ($0.name ?? "a client") + ", ")\($0.user ?? "?") on \($0.host ?? "?")"
+        let clients = item.clients.map { client -> String in
+            let login = "\(client.user ?? "?") on \(client.host ?? "?")"
+            // The title of a connection's row already names the client.
+            return item.kind == .connection ? login : "\(client.name ?? "a client"), \(login)"
         }
         return (item.detail.isEmpty ? clients : [item.detail] + clients).joined(separator: "; ")
     }
@@ -200,6 +207,7 @@ struct UpgradeRow: Sendable, Encodable {
         }
     }
 
+    /// Encodes an item as JSON, with a placeholder for the broker's address, and a remark as its text.
     func encode(to encoder: any Encoder) throws {
         try (item?.json(at: "ADDRESS") ?? .string(words)).encode(to: encoder)
     }

@@ -86,16 +86,18 @@ extension BindingInfo {
         ]
     }
 
+    /// Tells the user which messages are no longer routed once this binding is removed.
     fileprivate var removalSentence: String {
         let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
         let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-        let with = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
-        return "Messages \(key)\(with) no longer go from \(source) to \(destination)."
+        let argumentsClause = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
+        return "Messages \(key)\(argumentsClause) no longer go from \(source) to \(destination)."
     }
 }
 
 extension Form {
-    /// Binds a queue or an exchange to a given exchange.
+    /// The form that binds a queue or an exchange to the exchange `source`. Its `queue` field holds the name of either
+    /// kind of destination.
     package static func bind(from source: ObjectID, at now: Duration) -> Form {
         typealias Kind = BindingInfo.Destination
         return Form(

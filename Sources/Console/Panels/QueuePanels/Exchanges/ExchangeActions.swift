@@ -92,7 +92,9 @@ extension Mutation {
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
                 let exchange = page.items.first { $0.id == id }
-                if exchange == nil, page.items.count >= page.filteredCount {
+                // The filter also matches longer names, so the exchange may exist on a later page.
+                let hasAllMatches = page.items.count >= page.filteredCount
+                if exchange == nil, hasAllMatches {
                     throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
                 }
                 return .deleting(exchange: exchange, effects: effects)
@@ -104,6 +106,7 @@ extension Mutation {
             evidence: .exchange(id, exists: false), removes: .exchange(id))
     }
 
+    /// Publishes one message to the exchange `id`, and remembers its body for the next publish form.
     package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> Mutation {
         Mutation(
             words: Words(
@@ -128,6 +131,8 @@ extension Mutation {
 }
 
 extension BlastRadius {
+    /// Describes the deletion of an exchange, with a warning if it has publishers. `exchange` is nil if it was not
+    /// among those listed, and `age` says how old the data is.
     package static func deleting(exchange: ExchangeInfo?, effects: SideEffects) -> BlastRadius {
         BlastRadius(effects: effects) { age in
             var sentences = [
@@ -188,6 +193,7 @@ extension Form {
     }
 
     private static func outgoingMessage(from fields: [Field]) throws(Problem) -> OutgoingMessage {
+        // AMQP sends the content type as a short string.
         if fields[.contentType].text.utf8.count > 255 {
             throw Problem(.contentType, "a content type has at most 255 bytes")
         }

@@ -34,7 +34,7 @@ enum ExchangeRows {
 
     static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
-        var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))")
+        var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(routingDescription(exchange))")
         // Every vhost has the same built-in exchanges, which would otherwise fill the screen.
         row.comesLast = showsVhost && exchange.id.isBuiltInExchange
         return row
@@ -45,7 +45,8 @@ enum ExchangeRows {
         exchange.publishIn == nil && exchange.publishOut == nil
     }
 
-    private static func words(_ exchange: ExchangeInfo) -> String {
+    /// How the exchange routes messages, as the rest of a sentence that begins with its name.
+    private static func routingDescription(_ exchange: ExchangeInfo) -> String {
         let routingRule =
             switch exchange.type {
             case "direct": "to bindings whose key equals the routing key"
@@ -60,6 +61,7 @@ enum ExchangeRows {
         return "routes \(routingRule)\(alternateNote)."
     }
 
+    /// Each feature that the FEAT column can show: whether the exchange has it, its abbreviation and its full name.
     private static func flags(_ exchange: ExchangeInfo) -> [(isSet: Bool, letters: String, word: String)] {
         [
             (exchange.durable == true, "D", "durable"), (exchange.autoDelete == true, "A", "auto-delete"),
@@ -74,6 +76,8 @@ enum ExchangeRows {
 }
 
 extension ObjectDetail {
+    /// Describes an exchange. Its bindings are added only if `detail`, which is requested separately, has arrived for
+    /// this exchange.
     init(_ exchange: ExchangeInfo, _ detail: Detail?) {
         self.init()
         add("type", exchange.type)

@@ -19,8 +19,9 @@ struct ExchangeTree {
     /// Whether there were more than ``lineLimit`` lines.
     private(set) var isCut = false
 
-    /// Creates the tree from one exchange, or from every exchange without a binding to it. If exchanges are bound
-    /// to each other in a cycle, one of them becomes a root too.
+    /// Creates the tree under `root`. If `root` is nil, creates a tree for every exchange that is not itself a
+    /// destination, and then lists the exchanges without bindings. If exchanges are bound to each other in a cycle, one
+    /// of them becomes a root too.
     init(_ exchanges: [ExchangeInfo], _ allBindings: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
         types = Dictionary(exchanges.map { ($0.id, $0.type ?? "") }, uniquingKeysWith: { first, _ in first })
         let explicitBindings = allBindings.filter { !$0.source.isEmpty }
@@ -58,10 +59,11 @@ struct ExchangeTree {
 
     private func title(_ id: ObjectID) -> String {
         let type = types[id].map { " (\($0))" } ?? ""
-        return "\(ObjectRef.exchange(id).name)\(type)" + rate(.exchange(id))
+        return "\(ObjectRef.exchange(id).name)\(type)" + rateSuffix(.exchange(id))
     }
 
-    private func rate(_ ref: ObjectRef) -> String {
+    /// The text that follows a name, such as "  gets 12/s"; empty if the object receives nothing.
+    private func rateSuffix(_ ref: ObjectRef) -> String {
         rates[ref].flatMap { $0 > 0 ? "  gets \(Figures.rate($0))/s" : nil } ?? ""
     }
 
@@ -75,6 +77,9 @@ struct ExchangeTree {
         addBranches(under: root, indent: "", ancestors: [root])
     }
 
+    /// Adds a line for each binding from the exchange `id`, and recurses into destinations that are exchanges.
+    /// `ancestors` are the exchanges from the root down to `id`. A binding back to one of them is marked as a cycle and
+    /// is not followed.
     private mutating func addBranches(under id: ObjectID, indent: String, ancestors: Set<ObjectID>) {
         visitedExchanges.insert(id)
         let children = bindings[id] ?? []
@@ -86,11 +91,12 @@ struct ExchangeTree {
             let destination = ObjectID(vhost: binding.vhost, name: binding.destination)
             let isExchange = binding.destinationType == .exchange
             let isCycle = isExchange && ancestors.contains(destination)
-            let name = isExchange ? title(destination) : "queue \(binding.destination)" + rate(.queue(destination))
-            add(
-                .row(
-                    "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCycle ? " ↺" : "")",
-                    isExchange ? .title : .text, binding.link(to: .destination)))
+            let name =
+                isExchange ? title(destination) : "queue \(binding.destination)" + rateSuffix(.queue(destination))
+            let connector = isLast ? "└─" : "├─"
+            let cycleMark = isCycle ? " ↺" : ""
+            let text = "\(indent)\(connector) \(key)\(arguments)→ \(name)\(cycleMark)"
+            add(.row(text, isExchange ? .title : .text, binding.link(to: .destination)))
             if isExchange, !isCycle, ancestors.count < Self.depthLimit {
                 addBranches(
                     under: destination, indent: indent + (isLast ? "   " : "│  "),

@@ -27,11 +27,13 @@ package struct ExchangesPanel: ListPanel {
 
     package init() {}
 
+    /// Moves or adds a body to the front of ``publishedBodies``. Empty bodies are not kept.
     mutating func remember(_ body: String) {
         let newestFirst = [body] + publishedBodies.filter { $0 != body }
         publishedBodies = newestFirst.prefix(Self.maxRememberedBodies).filter { !$0.isEmpty }
     }
 
+    /// The detail of one exchange or, if `ref` stands for a tree, the tree of bindings once they have been loaded.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         let detail = state.monitor.detail.value
         let exchanges = state.monitor.exchanges.value?.items

@@ -69,7 +69,11 @@ struct RouteTester: PanelDialog {
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let area = ChromeLayout(canvas.size).panel
         let lines = lines(state, width: area.columns - 4)
-        let hiddenCount = lines.count - (area.rows - 5)
+        let borderRows = 2
+        // The two fields and a blank line are above the result.
+        let resultRow = 3
+        let fieldColumn = 13
+        let hiddenCount = lines.count - (area.rows - borderRows - resultRow)
         canvas.fill(area, .text)
         let box = TitledBox(
             "Route from \(ObjectRef.exchange(exchange).name)", count: "in \(exchange.vhost)",
@@ -77,17 +81,19 @@ struct RouteTester: PanelDialog {
         canvas.draw(box, in: area) { canvas in
             for (row, (label, field)) in [("routing key", key), ("headers", headers)].enumerated() {
                 canvas.put(label, .dim, column: 0, row: row)
+                let isHeadersField = row == 1
                 canvas.put(
-                    field: field, column: 13, row: row, width: min(80, canvas.size.columns - 13),
-                    isFocused: isInHeaders == (row == 1))
+                    field: field, column: fieldColumn, row: row, width: min(80, canvas.size.columns - fieldColumn),
+                    isFocused: isInHeaders == isHeadersField)
             }
-            for (row, line) in zip(3..<max(3, canvas.size.rows), lines) {
+            for (row, line) in zip(resultRow..<max(resultRow, canvas.size.rows), lines) {
                 canvas.put(TextWidth.cutMiddle(line.text, canvas.size.columns), line.role, column: 0, row: row)
             }
         }
     }
 
-    /// The verdict, then the bindings as a tree.
+    /// Traces a message with the typed key and headers. Returns the verdict followed by the bindings as a tree, or a
+    /// message if the topology is not available or the headers are invalid.
     private func lines(_ state: any PanelContext, width: Int) -> [Phrase] {
         func paragraph(_ phrase: Phrase) -> [Phrase] {
             TextWidth.wrap(phrase.text, width, limit: 4).map { ($0, phrase.role) }
@@ -132,7 +138,9 @@ struct RouteTester: PanelDialog {
         return isTaken ? ("✓", .good) : (" ", .dim)
     }
 
-    /// Adds the bindings and the alternate exchange of an exchange. Those that the message follows come first.
+    /// Appends a line for each binding of the exchange `name`, and one for its alternate exchange. The branches that
+    /// the message takes, which are those in `steps`, come first and are followed into further exchanges.
+    /// `visitedExchanges` ensures that each exchange is expanded only once.
     private func addBranches(
         of name: String, indent: String, _ topology: VhostTopology, _ route: Route, _ steps: Set<Route.Step>,
         _ visitedExchanges: inout Set<ExactName>, _ lines: inout [Phrase]
@@ -149,7 +157,10 @@ struct RouteTester: PanelDialog {
         if let alternate = routingExchange.alternate {
             branches.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
         }
-        branches.sort { ($0.isTaken ? 0 : 1, $0.to, $0.label) < ($1.isTaken ? 0 : 1, $1.to, $1.label) }
+        branches.sort { first, second in
+            if first.isTaken != second.isTaken { return first.isTaken }
+            return (first.to, first.label) < (second.to, second.label)
+        }
         for (index, branch) in branches.enumerated() where lines.count < Self.maxLines {
             let isLast = index == branches.count - 1
             let isUnknown = branch.isTaken && branch.isQueue && !route.certainQueues.contains(branch.to.exact)

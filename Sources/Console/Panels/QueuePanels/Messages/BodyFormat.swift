@@ -29,6 +29,7 @@ struct ShownBody: Sendable {
         return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
+    /// Decodes the bytes as UTF-8; nil if they look binary. `isCut` says that they are only the beginning of a body.
     static func text(_ bytes: ArraySlice<UInt8>, isCut: Bool) -> String? {
         // Treat control characters below the tab as a sign of binary data. Protocol Buffers and MessagePack are often
         // valid UTF-8, but contain such characters.
@@ -51,7 +52,8 @@ enum BodyFormat: String, CaseIterable, Sendable {
     /// The formats that fit a body, the best first. The content type is ignored, because it is often missing or wrong.
     static func fitting(_ body: ShownBody) -> [BodyFormat] {
         guard let text = body.text else { return [.hex, .text] }
-        return JSONLayout.lines(text, isCut: body.isCut) == nil ? [.text, .hex] : allCases
+        let isJSON = JSONLayout.lines(text, isCut: body.isCut) != nil
+        return isJSON ? allCases : [.text, .hex]
     }
 
     /// The body in lines. Only the hex format depends on the width.
@@ -73,17 +75,17 @@ enum BodyFormat: String, CaseIterable, Sendable {
         let bytes = Array(line.utf8)
         let value = bytes.dropFirst(valueStart(in: bytes))
         let commaLength = value.last == UInt8(ascii: ",") ? 1 : 0
+        // Strings are plain and brackets are dim. Keys and the other values borrow two colours from the charts.
         let role: ThemeRole =
             switch value.first {
             case UInt8(ascii: "\"")?: .text
             case let first? where "{}[]".utf8.contains(first): .dim
             default: .confirm
             }
-        return [
-            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(commaLength), role),
-            (value.suffix(commaLength), .dim),
-        ]
-        .map { (String(decoding: $0, as: UTF8.self), $1) }
+        let indentAndKey = String(decoding: bytes[..<value.startIndex], as: UTF8.self)
+        let valueText = String(decoding: value.dropLast(commaLength), as: UTF8.self)
+        let comma = String(decoding: value.suffix(commaLength), as: UTF8.self)
+        return [(indentAndKey, .publish), (valueText, role), (comma, .dim)]
     }
 
     /// The index of the value in a line of JSON, after the indentation and the key.
@@ -117,6 +119,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
         }
     }
 
+    /// Formats each byte as two hexadecimal digits.
     static func hex(_ bytes: some Sequence<UInt8>, _ separator: String) -> String {
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: separator)
     }

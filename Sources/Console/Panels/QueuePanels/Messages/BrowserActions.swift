@@ -61,14 +61,9 @@ extension Action {
         description: "send the chosen messages back, or move or copy them",
         group: .change, isDangerous: true, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 1,
         run: { state in
-            state.feed.map {
-                [
-                    .form(
-                        .move(
-                            $0.choice, copies: state.newCopiesDirectory, notes: state.broker.actionLog?.restoreNotes,
-                            at: state.now))
-                ]
-            } ?? []
+            guard let choice = state.feed?.choice else { return [] }
+            let notes = state.broker.actionLog?.restoreNotes
+            return [.form(.move(choice, copies: state.newCopiesDirectory, notes: notes, at: state.now))]
         })
 
     package static let dropMessages = Action(
@@ -131,6 +126,8 @@ package struct MessageChoice: Sendable {
     /// The file that they were read from, if any.
     var file: String?
 
+    /// An order to move the chosen messages to `target`, or to copy them if `keeps` is true. `body` is the edited body
+    /// that replaces the original one.
     package func order(to target: MoveOrder.Target, keeps: Bool, body: [UInt8]? = nil) -> MoveOrder {
         MoveOrder(from: from, source: .listed(messages), to: target, count: messages.count, keeps: keeps, body: body)
     }
@@ -150,9 +147,11 @@ extension MessageFeed {
             ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
     }
 
+    /// The ``targetEntries`` with their source and a summary for dialogs.
     package var choice: MessageChoice {
         let entries = targetEntries
         let groups = Set(entries.map(\.group))
+        // A label may be very long, so take a prefix before measuring it.
         let groupText =
             groups.count == 1 ? TextWidth.cutEnd(entries[0].group.prefix(500), 120) : "\(groups.count) groups"
         let countText =
@@ -168,6 +167,7 @@ extension MessageFeed {
 }
 
 extension PanelContext {
+    /// Opens the form that asks how many messages to read. A queue that is not loaded is assumed to have consumers.
     func askToBrowse(_ id: QueueID) -> [PanelEffect] {
         let queue = knownQueue.flatMap { $0.id == id ? $0 : nil } ?? monitor.queues.value?.items.first { $0.id == id }
         return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: newCopiesDirectory, newTicket, at: now))]
@@ -183,6 +183,8 @@ extension Precondition {
         return state.messagesLayout.groups == nil ? "the window is too short to show groups" : nil
     }
 
+    /// Requires that the chosen messages can be republished or saved exactly as they are, and that the queue is no
+    /// longer being read.
     fileprivate static let wholeMessages = Precondition { state in
         guard let feed = state.feed else { return nil }
         if feed.managementFallbackReason != nil { return "without AMQP the messages can only be viewed" }
@@ -191,6 +193,8 @@ extension Precondition {
             ? "a message body was truncated" : nil
     }
 
+    /// Requires that the browser still holds the messages unacked. A reading via the management API is left to
+    /// ``wholeMessages`` to refuse.
     fileprivate static let heldMessages = Precondition { state in
         guard let feed = state.feed, !feed.isHolding, feed.managementFallbackReason == nil else { return nil }
         return feed.isQueue
@@ -210,7 +214,8 @@ extension Form {
     /// consumers cannot get a message while the browser holds it.
     private static let suggestedCountWithConsumers = 100
 
-    /// Asks how many messages to hold.
+    /// The form that asks how many messages of a queue to read and hold. `copies` is the directory for safety copies;
+    /// nil if none may be made.
     package static func browse(
         _ queue: QueueID, hasConsumers: Bool, copies: String?, _ ticket: Ticket, at now: Duration
     )
@@ -236,8 +241,13 @@ extension Mutation {
     fileprivate static let holdingSummary =
         "No consumer gets these messages until you close the browser or are idle for two minutes."
 
-    /// Reads the first messages of a queue and holds them unacked, either to browse them or, if `sendBack` is given, to
-    /// send them back to their origin. The mutation keeps running until the held messages are back in their queue.
+    /// Reads the first messages of a queue and holds them unacked. The mutation keeps running until the held messages
+    /// are back in their queue.
+    ///
+    /// - Parameters:
+    ///   - lookOrder: Which queue to read, and how many messages.
+    ///   - ticket: Identifies this reading.
+    ///   - sendBack: The order to send the messages back to their origin once they are read; nil to browse them.
     package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
         let reading = ReadOrder.queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies)
         return Mutation(
@@ -255,6 +265,7 @@ extension Mutation {
                 return [.status(nil), MessagesPanel.change { [feed] in $0.feed = feed }]
             },
             perform: { context throws(EndpointError) in
+                // Before reading anything, check that the user has the permissions to send the messages back.
                 if let sendBack, let mover = context.mover as? any PermissionChecking,
                     let obstacle = try await mover.obstacle(
                         to: .read(sendBack, at: context.endpoint), at: context.endpoint)
@@ -271,6 +282,8 @@ extension Mutation {
             })
     }
 
+    /// Describes a send-back for its confirmation. Normally the messages are read first, and the user confirms again.
+    /// If requeueing could drop them, this is the only confirmation, so it carries all the warnings.
     private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
@@ -289,11 +302,14 @@ extension Mutation {
         }
     }
 
+    /// Updates the feed and the status line once a reading has ended and its messages are back in their queue.
     private static func effectsAfterBrowsing(_ result: Result<MutationResult, EndpointError>, _ state: any PanelContext)
         -> [PanelEffect]
     {
         let effects = MessagesPanel.markFailedIfNeeded(after: result)
         let moveResult = state.feed?.sendBack?.result
+        // The broker may have dropped some of the requeued messages. Add that warning to the result of a move. Without
+        // a move, leave the status line as it is.
         if let risk = try? result.get().atRisk.first {
             guard let moveResult else { return effects }
             return effects + [

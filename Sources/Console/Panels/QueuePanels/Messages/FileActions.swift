@@ -21,7 +21,7 @@ extension Action {
         needs: [.unreadMessages, .noRunningMove],
         run: { state in
             guard let feed = state.feed, let copy = state.copy(of: feed.order.target) else { return [] }
-            return [.confirm(.take(feed, to: copy))]
+            return [.confirm(.emptyQueue(feed, to: copy))]
         })
 
     static let restoreAll = Action(
@@ -69,12 +69,16 @@ extension Form.Field {
 }
 
 extension PanelContext {
+    /// Opens the Messages panel on a file that was saved from `queue`, and starts searching it for messages that match
+    /// `filter`.
     func search(_ path: String, from queue: QueueID, only filter: MessageSelection) -> [PanelEffect] {
         let order = ReadOrder.file(path, from: queue, only: filter)
         let feed = MessageFeed(order, newTicket, filter: filter, at: now)
         return [MessagesPanel.change { $0.feed = feed }, .show(.messages), .read(.search(feed.ticket, order))]
     }
 
+    /// The request to count again the messages that exist only in files, for the reminder. Empty if the console keeps
+    /// no files.
     var recountTaken: [PanelEffect] { existingCopiesDirectory.map { [.request(CountTaken(folder: $0))] } ?? [] }
 }
 
@@ -84,14 +88,14 @@ extension MessagesPanel {
         guard let files = state[Self.self].onlyInFiles, let firstFile = files.first else { return nil }
         let count = files.map(\.count).saturatedSum
         let location = files.count == 1 ? URL(filePath: firstFile.path).lastPathComponent : "\(files.count) files"
+        let isFileOpen = state.panel == .messages && state.feed?.file == firstFile.path
         let key =
-            state.panel == .messages && state.feed?.file == firstFile.path
+            isFileOpen
             ? state.keyName(of: .restoreAll) : "\(state.keyName(opening: .queues)) \(state.keyName(of: .copies))"
         let leadingText = "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in "
         let hint = "  \(key) restores"
-        return leadingText
-            + TextWidth.cutMiddle(location, max(12, state.panelSize.columns - 6 - leadingText.count - hint.count))
-            + hint
+        let locationWidth = max(12, state.panelSize.columns - 6 - leadingText.count - hint.count)
+        return leadingText + TextWidth.cutMiddle(location, locationWidth) + hint
     }
 }
 
@@ -122,9 +126,8 @@ struct CountTaken: PanelRequest {
     func send(_ context: BrokerServices) {
         Task {
             do {
-                let files = try TakenFile.all(in: folder).map { ($0.path, try $0.countRest()) }.filter { _, remaining in
-                    remaining > 0
-                }
+                let allFiles = try TakenFile.all(in: folder).map { (path: $0.path, count: try $0.countRest()) }
+                let files = allFiles.filter { $0.count > 0 }
                 context.post([MessagesPanel.change { $0.onlyInFiles = files }])
             } catch {
                 context.post([.refuse("\(error)")])
@@ -135,7 +138,7 @@ struct CountTaken: PanelRequest {
 
 extension Mutation {
     /// Moves the held messages and then the rest of their queue to a file, and opens that file.
-    fileprivate static func take(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
+    fileprivate static func emptyQueue(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
         let queue = copy.queue
         let heldMessages = feed.log.all.map(\.message)
         var wholeQueueOrder = MoveOrder(from: queue, to: .file(copy.path))
@@ -143,7 +146,11 @@ extension Mutation {
         let order = wholeQueueOrder.listing(heldMessages, waiting: feed.hold?.waiting ?? 0)
         let bytesEach = estimatedFileBytes(forEachOf: heldMessages)
 
-        @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
+        /// Returns the bytes that the file needs and those that are free. Throws if the queue has other consumers, or
+        /// if the file would not fit.
+        @Sendable func checkConsumersAndSpace(_ endpoint: any Inspecting) async throws(EndpointError) -> (
+            needed: Int, free: Int
+        ) {
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             try requireNoOtherConsumers(of: queueInfo, queue)
             let base64Bytes = (queueInfo.messageBytes ?? 0) / 3 &* 4
@@ -156,7 +163,7 @@ extension Mutation {
             words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
             target: queue, changes: move.changes, logged: move.logged, request: order,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let space = try await check(endpoint)
+                let space = try await checkConsumersAndSpace(endpoint)
                 let neededText = Figures.bytes(space.needed)
                 let freeText = Figures.bytes(space.free)
                 return BlastRadius(needsTypedName: true) { _ in
@@ -168,7 +175,8 @@ extension Mutation {
             }, refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
                 // Check again, because consumers or free disk space may have changed since the confirmation.
-                _ = try await check(context.endpoint)
+                _ = try await checkConsumersAndSpace(context.endpoint)
+                // Mark the file as the only copy of its messages before any of them leaves the queue.
                 do throws(MessageFileError) { _ = try TakenFile(creating: copy.path) } catch {
                     throw .notBegun("the removal", reason: error.description)
                 }
@@ -183,9 +191,9 @@ extension Mutation {
             })
     }
 
+    /// The mean size of one message in the file, in bytes, estimated from those that the browser holds.
     private static func estimatedFileBytes(forEachOf heldMessages: [ReadMessage]) -> Int {
-        // Estimate the file's size. A body may grow by a third as Base64, and a header takes about three times its size
-        // as JSON.
+        // A body may grow by a third as Base64, and a header takes about three times its size as JSON.
         let heldBytes = heldMessages.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
         return heldBytes / max(1, heldMessages.count) + QueueCopy.lineOverheadBytes
     }
@@ -206,6 +214,7 @@ extension Mutation {
     }
 
     /// Creates the copy's directory, and returns the free bytes on its disk.
+    /// - Throws: If the free space is unknown, or is not more than `neededBytes`.
     private static func requireFreeSpace(_ neededBytes: Int, for copy: QueueCopy) throws(EndpointError) -> Int {
         FileManager.default.createPrivateDirectory(copy.directory)
         let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
@@ -216,8 +225,9 @@ extension Mutation {
         return freeBytes
     }
 
-    /// Returns this move, extended to record which of the chosen messages it has restored from their file. Returns the
-    /// move unchanged if the messages are not from a file.
+    /// Returns this move, extended to warn about earlier restores of the same file and to record which messages it has
+    /// restored. Returns the move unchanged if the chosen messages are not from a file. `notes` is the directory in
+    /// which restores record their progress.
     func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
         guard let path = choice.file, let order = request as? MoveOrder else { return self }
         let file = notes.map { RestoreFile(path: path, notes: $0) }
@@ -231,6 +241,7 @@ extension Mutation {
             let result = try await perform(context)
             guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
             do throws(MessageFileError) {
+                // If the messages existed only in this file, update the marker that lists its restored lines.
                 var takenFile = TakenFile(path: path)
                 takenFile?.restored.formUnion(IndexSet(tally.copiedOffsets))
                 try takenFile?.save()

@@ -12,9 +12,11 @@ package enum Grouping: Hashable, Sendable {
     /// The most header names that are offered as groupings.
     private static let maxHeaderNames = 200
 
-    /// The groupings that apply to the given messages.
+    /// The groupings to offer for the given messages: by cause, by each built-in value such as the routing key, and by
+    /// each header that occurs. A header whose name is also that of a built-in value gets the prefix "header.".
     package static func all(for messages: some Sequence<ReadMessage>) -> [Grouping] {
-        let headers = Set(messages.flatMap { $0.properties.headers?.pairs.map(\.name) ?? [] }).subtracting(["x-death"])
+        let headerNames = messages.flatMap { $0.properties.headers?.pairs.map(\.name) ?? [] }
+        let headers = Set(headerNames).subtracting(["x-death"])
         let names = headers.sorted().prefix(maxHeaderNames).map {
             ReadMessage.ownNames.contains($0) ? "header." + $0 : $0
         }
@@ -26,13 +28,16 @@ package enum Grouping: Hashable, Sendable {
     /// The name of a message's group: "rejected from orders.eu: card declined". Long values are not shortened.
     package func label(of message: ReadMessage) -> String {
         if case .value(let name) = self {
-            return message.value(named: name).map { $0.isEmpty ? "(empty)" : $0 } ?? "(none)"
+            guard let value = message.value(named: name) else { return "(none)" }
+            return value.isEmpty ? "(empty)" : value
         }
         let failure = message.failure.map { failure in
             "\(failure.reason ?? "dead-lettered") from \(failure.originName)"
         }
         let key = "key \(message.key.isEmpty ? "(empty)" : message.routingKey)"
         let parts = [message.task, failure].compactMap { $0 }
-        return (parts.isEmpty ? key : parts.joined(separator: " ")) + (message.error.map { ": " + $0 } ?? "")
+        let cause = parts.isEmpty ? key : parts.joined(separator: " ")
+        guard let error = message.error else { return cause }
+        return "\(cause): \(error)"
     }
 }

@@ -62,6 +62,7 @@ struct JSONLayout {
         return true
     }
 
+    /// Copies an opening bracket and starts an indented line. An empty object or array stays on one line.
     private mutating func begin(closedBy end: Unicode.Scalar) {
         copyBytes(1)
         if peek() == end {
@@ -74,14 +75,19 @@ struct JSONLayout {
         }
     }
 
+    /// Copies a string with its quotes. Returns false if the text ends before the closing quote.
     private mutating func readString() -> Bool {
         var end = rest.startIndex + 1
-        while end < rest.endIndex, rest[end] != UInt8(ascii: "\"") { end += rest[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        while end < rest.endIndex, rest[end] != UInt8(ascii: "\"") {
+            let isEscape = rest[end] == UInt8(ascii: "\\")
+            end += isEscape ? 2 : 1
+        }
         let isClosed = end < rest.endIndex
         copyBytes(end + 1 - rest.startIndex)
         return isClosed
     }
 
+    /// Copies a token that has no quotes or brackets. Returns whether it is a number, `true`, `false` or `null`.
     private mutating func readLiteral() -> Bool {
         let bytes = rest.prefix { $0 > UInt8(ascii: " ") && !Self.literalEnds.contains($0) }
         let token = String(decoding: bytes, as: UTF8.self)

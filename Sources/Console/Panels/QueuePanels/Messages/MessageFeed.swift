@@ -58,8 +58,9 @@ package struct MessageFeed: Sendable {
             case .tail, .stream(_, .last), .stream(_, .next): true
             case .stream, .queue, .file: false
             }
+        // The messages of a queue are held unacked, so all of them must stay available to actions.
         let forgetsOldest = if case .queue = order { false } else { true }
-        log = MessageLog(followsNewest: followsNewest, forgets: forgetsOldest, filter: filter)
+        log = MessageLog(followsNewest: followsNewest, forgetsOldest: forgetsOldest, filter: filter)
     }
 
     package var isActive: Bool { phase == .beginning || phase == .running }
@@ -75,8 +76,10 @@ package struct MessageFeed: Sendable {
     package var isHolding: Bool { isQueue && isActive }
 
     /// Whether the queue has more messages than were read.
-    var hasUnread: Bool { isHolding && hold?.isReading == false && hold?.waiting ?? 0 > 0 }
+    var hasUnread: Bool { isHolding && hold?.isReading == false && (hold?.waiting ?? 0) > 0 }
 
+    /// Appends a batch from the worker. An empty batch only shows that the reading is running, and updates the tail's
+    /// status.
     package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
         phase = .running
         tail = status
@@ -137,23 +140,26 @@ extension MessageFeed {
         return parts
     }
 
-    /// The state in one word.
+    /// A short label for the state of the reading, such as "following" or "holds 100", and its colour.
     package var state: (text: String, role: ThemeRole) {
         switch phase {
-        case .beginning: ("connecting", .dim)
+        case .beginning: return ("connecting", .dim)
         case .running where isQueue:
-            ("holds \((hold?.held ?? 0).grouped)\(hold?.isReading == false ? "" : " …")", .warning)
-        case .stopped where isQueue: (managementFallbackReason == nil ? "put back" : "view only", .badge)
+            let stillReadingMark = hold?.isReading == false ? "" : " …"
+            return ("holds \((hold?.held ?? 0).grouped)\(stillReadingMark)", .warning)
+        case .stopped where isQueue: return (managementFallbackReason == nil ? "put back" : "view only", .badge)
         case .running where file != nil:
-            search?.isDone == true
-                ? ("whole file", .good) : (Figures.percent(min(search?.share ?? 0, 0.99)) + "% searched", .badge)
-        case .running: log.followsNewest ? ("following", .good) : ("not following", .badge)
-        case .stopped: ("stopped", .badge)
-        case .failed: ("ENDED", .critical)
+            if search?.isDone == true { return ("whole file", .good) }
+            // An unfinished search must not be rounded up to 100%.
+            let share = min(search?.share ?? 0, 0.99)
+            return (Figures.percent(share) + "% searched", .badge)
+        case .running: return log.followsNewest ? ("following", .good) : ("not following", .badge)
+        case .stopped: return ("stopped", .badge)
+        case .failed: return ("ENDED", .critical)
         }
     }
 
-    /// What the state means, and which key to press next.
+    /// Explains the state of the reading, and which key to press next. `key` returns the name of an action's key.
     package func words(key: (Action) -> String) -> RowDescription {
         let restartHint =
             isQueue
@@ -180,7 +186,7 @@ extension MessageFeed {
             let text =
                 log.receivedCount == 0 ? "No messages from this position on yet." : "New messages appear at the end."
             return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
-        case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
+        case (.running, .tail(let order)): return tailWords(order, changeKey: key(.changeReading))
         }
     }
 
@@ -194,6 +200,7 @@ extension MessageFeed {
             role: .warning)
     }
 
+    /// Explains that consumers cannot get the held messages or, if nothing was read, why not.
     private func heldQueueWords(key: (Action) -> String) -> RowDescription {
         if log.receivedCount == 0, let hold, !hold.isReading {
             let text =
@@ -212,7 +219,8 @@ extension MessageFeed {
             text: "No consumer gets them until you press \(key(.back)) or are idle for two minutes.", role: .dim)
     }
 
-    private func words(_ order: TailOrder, changeKey: String) -> RowDescription {
+    /// Explains which messages a running tail copies, with a warning if it misses some or takes unroutable ones.
+    private func tailWords(_ order: TailOrder, changeKey: String) -> RowDescription {
         if order.takesUnroutable {
             let text = "Unroutable messages count as routed while this tail runs: publishers do not get them back."
             return RowDescription(text: text, role: .warning)

@@ -94,6 +94,7 @@ final class MessageFeedWorker: Worker {
     /// Ends the running reading, and prevents any other from beginning.
     func close() { stop(upTo: .max) }
 
+    /// Whether a tail is still open. Its temporary queue must be deleted before the process exits.
     var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
 
     func execute(_ command: ReadCommand, at endpoint: any Inspecting) {
@@ -114,7 +115,8 @@ final class MessageFeedWorker: Worker {
         }
     }
 
-    /// Begins a reading, which continues in the background. Returns false if it was stopped while it was opening.
+    /// Stops all earlier readings and begins this one, which continues in the background.
+    /// - Returns: False if a stop cancelled the opening. True if the source was opened, even if a stop then closed it.
     /// - Throws: If it did not begin for another reason.
     @discardableResult
     func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
@@ -132,22 +134,25 @@ final class MessageFeedWorker: Worker {
         return true
     }
 
+    /// Opens the source in a task that ``stop(upTo:)`` can cancel, because a tail may need seconds to create its
+    /// bindings. The task is cancelled at once if the reading has already been stopped.
     private func startOpening(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) -> Task<
         Result<any MessageSource, EndpointError>, Never
     > {
-        // Opening runs in a task so that a stop can cancel it. A tail may need seconds to create its bindings.
         let openingTask = Task { () -> Result<any MessageSource, EndpointError> in
             do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
                 return .failure(error)
             }
         }
-        contents.withLock {
-            if ticket.number > $0.stoppedUpTo { $0.opening = (ticket, openingTask) } else { openingTask.cancel() }
+        contents.withLock { contents in
+            let isStopped = ticket.number <= contents.stoppedUpTo
+            if isStopped { openingTask.cancel() } else { contents.opening = (ticket, openingTask) }
         }
         return openingTask
     }
 
-    /// Returns false if the reading was stopped while its source was being opened.
+    /// Starts the task that posts the source's messages. Returns false, and starts nothing, if the reading was stopped
+    /// while its source was being opened.
     private func startRunning(_ source: any MessageSource, _ ticket: Ticket) -> Bool {
         contents.withLock { contents in
             guard ticket.number > contents.stoppedUpTo else { return false }
@@ -157,7 +162,8 @@ final class MessageFeedWorker: Worker {
         }
     }
 
-    /// Reads a queue, and returns once its messages have gone back to it.
+    /// Reads a queue, and returns once its messages have gone back to it. If reading over AMQP cannot begin and
+    /// `mayUseManagement` is true, the messages are fetched through the management API instead.
     func browse(
         _ lookOrder: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
     ) async throws(EndpointError) -> MutationResult {
@@ -181,6 +187,7 @@ final class MessageFeedWorker: Worker {
         return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
     }
 
+    /// Fetches messages for viewing only. The broker requeues them at once. `reason` says why AMQP could not be used.
     private func fetchViaManagement(
         _ lookOrder: MoveOrder, _ ticket: Ticket, because reason: String, at endpoint: PollingClient.Endpoint
     ) async throws(EndpointError) -> MutationResult {
@@ -206,6 +213,7 @@ final class MessageFeedWorker: Worker {
         return try await reader.begin(order, at: endpoint)
     }
 
+    /// Cancels every reading whose ticket number is at most `number`, and prevents such readings from beginning later.
     private func stop(upTo number: Int) {
         contents.withLock { contents in
             contents.stoppedUpTo = max(contents.stoppedUpTo, number)
@@ -214,6 +222,8 @@ final class MessageFeedWorker: Worker {
         }
     }
 
+    /// Polls the source until the task is cancelled or the source fails, and then closes it. Messages are posted only
+    /// when the console has requested a batch, and each status is posted whenever it changes.
     private func run(_ source: any MessageSource, _ ticket: Ticket) async {
         var tailStatus = source.tail
         var hold: HoldStatus?
@@ -225,6 +235,7 @@ final class MessageFeedWorker: Worker {
                 // Dequeue even if no batch was requested, because that is how the source reports a failure.
                 let isBatchRequested = contents.withLock { $0.batchRequestedFor == ticket }
                 let messages = try source.dequeue(atMost: isBatchRequested ? batch : 0)
+                // Post the statuses after the messages that they count, and also if there are no messages.
                 defer {
                     if let latest = source.hold, latest != hold {
                         hold = latest
@@ -253,6 +264,8 @@ final class MessageFeedWorker: Worker {
         post([])
     }
 
+    /// Reads the first message of a stream to learn its offset. The offset is nil if no message arrives within
+    /// ``firstMessageAttempts``.
     private func firstOffset(of stream: QueueID, at endpoint: any Inspecting) async -> Result<Int?, EndpointError> {
         var source: (any MessageSource)?
         var result: Result<Int?, EndpointError> = .success(nil)

@@ -33,27 +33,31 @@ struct MessageFilterPrompt: PanelDialog {
         default:
             var prompt = self
             prompt.field.handle(key)
-            return [.dialog(prompt)] + ((try? prompt.parsedFilter.get()).map { [show($0)] } ?? [])
+            // While the text is not a valid filter, the list keeps the last valid one.
+            guard let filter = try? prompt.parsedFilter.get() else { return [.dialog(prompt)] }
+            return [.dialog(prompt), show(filter)]
         }
     }
 
+    /// Applies a filter to the loaded messages, and restores the marks of those that it lists.
     private func show(_ filter: MessageSelection) -> PanelEffect {
         MessagesPanel.change { if $0.feed?.log.filter != filter { $0.feed?.log.setFilter(filter, marks: marks) } }
     }
 
     mutating func paste(_ line: String) { field.insert(line) }
 
+    /// Draws the prompt in the last row. Above it goes the filter's error, or else a hint on the syntax.
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let row = canvas.size.rows - 1
         canvas.putPrompt("/", field, row: row)
-        let words: Phrase =
+        let help: Phrase =
             if case .failure(let problem) = parsedFilter { (problem.text, .critical) } else {
                 (MessageSelection.hint, .dim)
             }
-        let lines = TextWidth.wrap(words.text, canvas.size.columns - 2, limit: 3)
+        let lines = TextWidth.wrap(help.text, canvas.size.columns - 2, limit: 3)
         for (row, line) in zip((row - lines.count)..., lines) {
             canvas.fill(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .text)
-            canvas.put(line, words.role, column: 1, row: row)
+            canvas.put(line, help.role, column: 1, row: row)
         }
     }
 }

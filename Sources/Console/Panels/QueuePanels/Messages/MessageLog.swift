@@ -35,8 +35,10 @@ package struct MessageLog: Sendable {
     /// The groups of the listed messages, largest first.
     private(set) var groups: [Group] = []
     package private(set) var grouping = Grouping.cause
-    private var weight = 0
-    private let forgets: Bool
+    /// Roughly how much memory the kept messages take.
+    private var keptBytes = 0
+    /// Whether old messages are discarded to stay within ``maxMessages`` and ``maxBytes``.
+    private let forgetsOldest: Bool
     package private(set) var filter: MessageSelection
     /// How many messages have arrived.
     package private(set) var receivedCount = 0
@@ -49,9 +51,9 @@ package struct MessageLog: Sendable {
     /// Whether the selection moves to each new message.
     var followsNewest: Bool { didSet { if followsNewest { cursor = max(0, rows.count - 1) } } }
 
-    init(followsNewest: Bool, forgets: Bool, filter: MessageSelection) {
+    init(followsNewest: Bool, forgetsOldest: Bool, filter: MessageSelection) {
         self.followsNewest = followsNewest
-        self.forgets = forgets
+        self.forgetsOldest = forgetsOldest
         self.filter = filter
     }
 
@@ -68,19 +70,21 @@ package struct MessageLog: Sendable {
 
     /// Whether more messages fit without pushing the selected one out.
     package var hasRoom: Bool {
-        guard forgets, !followsNewest else { return true }
+        guard forgetsOldest, !followsNewest else { return true }
         let rowsAhead = rows.dropFirst(cursor)
         guard rowsAhead.count < Self.maxMessagesAhead else { return false }
         return rowsAhead.reduce(0) { $0 + $1.message.weight } < Self.maxBytesAhead
     }
 
+    /// Adds newly received messages, and discards old ones that exceed the limits: first those that the filter hides,
+    /// and then listed ones above the selection.
     package mutating func append(_ messages: [ReadMessage]) {
         for message in messages {
             let entry = Entry(
                 number: receivedCount, message: message, task: message.task, failure: message.failure,
                 group: grouping.label(of: message))
             receivedCount += 1
-            weight += message.weight
+            keptBytes += message.weight
             if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
         if followsNewest { cursor = max(0, rows.count - 1) }
@@ -92,14 +96,15 @@ package struct MessageLog: Sendable {
         updateGroupsAndMarks()
     }
 
-    /// Returns how many of the first entries must be removed to stay within the limits, and subtracts their weight.
+    /// Returns how many of the first `entries` the caller must remove to stay within the limits, and subtracts their
+    /// size from ``keptBytes``.
     private mutating func forget(from entries: ArraySlice<Entry>) -> Int {
-        guard forgets else { return 0 }
+        guard forgetsOldest else { return 0 }
         var count = 0
         for entry in entries {
-            let isOverLimit = keptCount - count > Self.maxMessages || weight > Self.maxBytes
+            let isOverLimit = keptCount - count > Self.maxMessages || keptBytes > Self.maxBytes
             guard isOverLimit else { break }
-            weight -= entry.message.weight
+            keptBytes -= entry.message.weight
             count += 1
         }
         return count
@@ -121,7 +126,7 @@ package struct MessageLog: Sendable {
         cursor = max(0, min(cursor + step, rows.count - 1))
     }
 
-    /// Selects the first message of another group.
+    /// Selects the first message of the group that is `step` places further down the list of groups, or up if negative.
     mutating func moveGroup(by step: Int) {
         guard let groupIndex = groupCursor else { return }
         move(by: groups[max(0, min(groupIndex + step, groups.count - 1))].first - cursor)
@@ -133,7 +138,7 @@ package struct MessageLog: Sendable {
         if let groupIndex = groupCursor, groupIndex > 0 { moveGroup(by: -groupIndex) }
     }
 
-    /// Marks some listed messages; if all of them are marked, removes their marks.
+    /// Marks the given entries or, if all of them are already marked, removes their marks.
     mutating func toggleMarks(_ entries: [Entry]) {
         let numbers = Set(entries.map(\.number))
         if numbers.isSubset(of: marks) { marks.subtract(numbers) } else { marks.formUnion(numbers) }
@@ -157,7 +162,7 @@ package struct MessageLog: Sendable {
         }
     }
 
-    /// Drops the messages that have left their queue.
+    /// Removes the messages with these delivery tags, because they have left their queue.
     package mutating func remove(tags: Set<UInt64>) {
         rearrange { entry in
             guard let tag = entry.message.tag, tags.contains(tag) else { return entry }
@@ -165,7 +170,8 @@ package struct MessageLog: Sendable {
         }
     }
 
-    /// Rebuilds the list from the kept messages. The selection moves to the nearest one that is listed.
+    /// Passes each kept message through `change`, which returns nil to remove it, and applies the filter again. If the
+    /// selected message is no longer listed, the selection moves to the next one that is.
     private mutating func rearrange(_ change: (Entry) -> Entry?) {
         let entries = all.compactMap(change)
         let selectedNumber = selected?.number ?? 0

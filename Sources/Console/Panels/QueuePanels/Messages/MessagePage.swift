@@ -28,6 +28,7 @@ package struct MessagePage: Sendable {
     let format: BodyFormat
     package private(set) var lines: [[Phrase]] = []
 
+    /// Lays out the message's path, its own headers, its body, its properties and the broker's headers, in that order.
     init(_ message: ReadMessage, _ source: Source, clock localClock: LocalClock) {
         let body = ShownBody(message)
         let formats = BodyFormat.fitting(body)
@@ -36,10 +37,12 @@ package struct MessagePage: Sendable {
         format = formats.first { $0 == source.format } ?? formats[0]
         func clock(_ seconds: Int) -> String { localClock.dayAndTime(Double(seconds)) }
         addPath(of: message, clock: clock)
-        // The path already explains the broker's dead-letter headers, so they come last.
+        // One header more than the limit is taken, to find out whether any are left out.
         let headers = message.headerFields.prefix(Self.maxHeaders + 1)
-        let isDeathHeader = { (field: ReadMessage.Field) in
-            ReadMessage.isDeathHeader(String(field.name.prefix { $0 != "[" }))
+        // The path already explains the broker's dead-letter headers, so they come last.
+        let isDeathHeader = { (field: ReadMessage.Field) -> Bool in
+            let nameWithoutIndex = String(field.name.prefix { $0 != "[" })
+            return ReadMessage.isDeathHeader(nameWithoutIndex)
         }
         add("HEADERS", headers.prefix(Self.maxHeaders).filter { !isDeathHeader($0) }, hasTypes: true, clock: clock)
         if headers.count > Self.maxHeaders { add([("… more headers are not shown", .warning)]) }
@@ -50,6 +53,7 @@ package struct MessagePage: Sendable {
 
     /// Adds where the message was published, and each queue from which it was dead-lettered.
     private mutating func addPath(of message: ReadMessage, clock: (Int) -> String) {
+        // Put the oldest death first. It records the exchange and the key with which the message was first published.
         let deaths = message.deaths.prefix(Self.maxHeaders).reversed()
         let exchange = deaths.first?.exchange ?? message.exchange
         add([
@@ -60,7 +64,7 @@ package struct MessagePage: Sendable {
         for death in deaths {
             let time = death.time.map { (death.count > 1 ? " first at " : " at ") + clock($0) } ?? ""
             add([
-                ("─▶ ", .dim), (Self.words(reason: death.reason), .warning), (" in ", .dim),
+                ("─▶ ", .dim), (Self.describe(reason: death.reason), .warning), (" in ", .dim),
                 (death.queue ?? "a queue", .text),
                 (death.count > 1 ? " \(death.count.grouped) times," : "", .dim), (time, .dim),
             ])
@@ -72,7 +76,7 @@ package struct MessagePage: Sendable {
         ])
     }
 
-    private static func words(reason: String?) -> String {
+    private static func describe(reason: String?) -> String {
         switch reason {
         case "maxlen": "over the length limit"
         case "delivery_limit": "over the delivery limit"
@@ -80,6 +84,8 @@ package struct MessagePage: Sendable {
         }
     }
 
+    /// Adds a section with a line for each field, or several if its value has line breaks. `hasTypes` adds each value's
+    /// AMQP type. A value that is a time is also shown as a date, which `clock` formats from seconds since 1970.
     private mutating func add(_ title: String, _ fields: [ReadMessage.Field], hasTypes: Bool, clock: (Int) -> String) {
         guard !fields.isEmpty else { return }
         lines += [[], [(title, .header)]]
@@ -94,7 +100,8 @@ package struct MessagePage: Sendable {
                 if valueLines.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
                 continue
             }
-            let time = field.name.hasSuffix("time") || field.value.typeName == "timestamp" ? field.value.seconds : nil
+            let isTime = field.name.hasSuffix("time") || field.value.typeName == "timestamp"
+            let time = isTime ? field.value.seconds : nil
             let notes = [hasTypes ? field.value.typeName : nil, time.map(clock)].compactMap { $0 }
             add(
                 [
@@ -108,6 +115,8 @@ package struct MessagePage: Sendable {
         text.prefix(maxValueLength) + (text.count > maxValueLength ? "…" : "")
     }
 
+    /// Adds the body under a heading that lists the available formats, with the current one in brackets. `size` is the
+    /// size of the original body, in bytes.
     private mutating func addBody(_ body: ShownBody, size: Int) {
         let names = formats.map { $0 == format ? "[\($0.rawValue)]" : $0.rawValue }.joined(separator: " ")
         let encodingNote = body.encoding.map { ", \($0), unpacked" } ?? ""
@@ -117,8 +126,9 @@ package struct MessagePage: Sendable {
         if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
     }
 
-    /// Adds the phrases, wrapped at any character and with all their spaces, so that text is shown as it was sent. If
-    /// `isProse` is true, lines are broken between phrases where possible.
+    /// Adds the phrases, wrapped at any character and with all their spaces, so that text is shown as it was sent.
+    /// Continuation lines start with `indent` spaces. If `isProse` is true, lines are broken between phrases where
+    /// possible.
     private mutating func add(_ phrases: [Phrase], indent: Int = 0, isProse: Bool = true) {
         var line: [Phrase] = []
         var columns = 0

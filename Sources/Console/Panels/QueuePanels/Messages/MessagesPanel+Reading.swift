@@ -27,6 +27,7 @@ extension PanelContext {
         return [order.takesUnroutable ? .confirm(mutation) : .send(mutation)]
     }
 
+    /// Clears the status line, opens the Messages panel and starts reading a stream at `start`.
     package func read(_ stream: QueueID, from start: StreamStart) -> [PanelEffect] {
         [.status(nil)] + showReading(.stream(stream, from: start), newTicket) + [
             .read(.begin(newTicket, stream, start))
@@ -49,6 +50,7 @@ extension PanelContext {
         case .file(let path, let id, _): return search(path, from: id, only: oldFeed.log.filter)
         case .stream(let id, let start):
             let nextOffset = oldFeed.offsets.map { min($0.latest, .max - 1) + 1 }
+            // A new reading starts with an empty feed, so carry over the messages that were already received.
             return read(id, from: nextOffset.map(StreamStart.offset) ?? start) + [
                 MessagesPanel.change { panel in
                     panel.feed?.log = oldFeed.log
@@ -58,8 +60,11 @@ extension PanelContext {
         }
     }
 
-    /// Filters the messages. If older messages of a stream were already discarded, the stream is read again from the
-    /// first offset received, because they may match.
+    /// Filters the messages. A file is searched again from its start. If older messages of a stream were already
+    /// discarded, the stream is read again from the first offset received, because they may match.
+    ///
+    /// Nothing happens if `filter` equals `previousFilter`, which by default is the current one. The filter prompt
+    /// passes the filter from before it opened, because it changes the current one while the user types.
     func filterMessages(_ filter: MessageSelection, after previousFilter: MessageSelection? = nil) -> [PanelEffect] {
         guard let oldFeed = feed, filter != (previousFilter ?? oldFeed.log.filter) else { return [] }
         if let path = oldFeed.file { return search(path, from: oldFeed.order.target, only: filter) }
@@ -96,6 +101,7 @@ extension MessagesPanel {
         return [change { $0.feed?.phase = .failed(error.message) }]
     }
 
+    /// Applies an event from the worker. Events of an earlier reading, which has another ticket, are ignored.
     package mutating func receive(_ news: ReadNews, _ state: any PanelContext) -> [PanelEffect] {
         switch news {
         case .arrived(let ticket, let messages, let status):
@@ -110,6 +116,7 @@ extension MessagesPanel {
         case .ended(let ticket, let reason):
             guard let endedFeed = feed, endedFeed.ticket == ticket, endedFeed.isActive else { break }
             feed?.phase = .failed(reason)
+            // The Messages panel shows the failure itself. Any other panel needs a message in the status line.
             guard state.panel != .messages else { break }
             return [.refuse("\(endedFeed.isQueue ? "Reading " : "The ")\(endedFeed.title) ended: \(reason)")]
         case .firstOffset(let stream, let result):
@@ -121,7 +128,8 @@ extension MessagesPanel {
         return []
     }
 
-    /// Takes the body that the editor returned, and asks where to publish it.
+    /// Called when the user's editor has closed. Keeps `body` as the draft and, if it differs from the original, opens
+    /// the form that asks where to publish it.
     package mutating func edited(_ body: [UInt8], _ state: any PanelContext) -> [PanelEffect] {
         guard let feed, let entry = feed.targetEntries.first, entry.number == feed.draft?.number else { return [] }
         // Most editors add a newline at the end.
@@ -139,9 +147,11 @@ extension MessagesPanel {
         ]
     }
 
-    /// Prepares what the panel draws, and asks for more messages if they fit.
+    /// Puts held messages back if the user has been idle for too long, fits the feed to the screen, requests another
+    /// batch if there is room, and advances a send-back that is in progress.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        // Once the broker has answered, count the messages that exist only in files.
+        // Once the broker has answered, count the messages that exist only in files. The empty list ensures that this
+        // happens only once, so the recursive call continues below.
         if onlyInFiles == nil, let folder = state.existingCopiesDirectory, state.monitor.overview.value != nil,
             !state.isReplay
         {
@@ -160,9 +170,9 @@ extension MessagesPanel {
         return (needsMore ? [.read(.more(updatedFeed.ticket))] : []) + updatedFeed.advanceSendBack(state)
     }
 
+    /// When the user last used the feed's messages, for the idle timeout; zero if they are not in use now. A running
+    /// move counts as use, and so does a key press in the Messages panel or during a send-back.
     private static func lastActivity(on feed: MessageFeed, _ state: any PanelContext) -> Duration {
-        // Held messages are put back after an idle time. Key presses count as activity while the messages are in use,
-        // and so does a running move.
         if state[QueuesPanel.self].move != nil { return state.now }
         let isInUse = state.panel == .messages || feed.sendBack != nil
         return isInUse ? state.inputAt : .zero
@@ -182,6 +192,8 @@ extension MessagesPanel {
         feed.openMessageTopLine = feed.openMessageTopLine.map { max(0, min($0, maxScrollPosition)) }
     }
 
+    /// Handles moving, opening, going back and pausing. Each press of the back key undoes one thing: the open message,
+    /// the marks, the filter, and finally the reading itself. Returns nil for any other action.
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         let leave: [PanelEffect] = [.status(nil), .show(state.lastPanel ?? .exchanges)]
         guard feed != nil else { return action == .back ? leave : nil }
@@ -203,6 +215,7 @@ extension MessagesPanel {
         case .back where feed?.log.marks.isEmpty == false: feed?.log.clearMarks()
         case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
         case .back: return state.stopReading() + leave
+        // In the list of a live tail or stream, the pause key stops following new messages instead of the polling.
         case .pause
         where canFollow && !state.isMessageOpen && !state.showsPast
             && !state.monitor.isPaused:
@@ -212,6 +225,8 @@ extension MessagesPanel {
         return []
     }
 
+    /// Moves the selection among the groups or the messages, whichever has the focus. If `canFollow` is true, jumping
+    /// to the last message starts following new ones.
     private mutating func moveSelection(by step: Action.Step, canFollow: Bool, _ layout: MessagesLayout) {
         if feed?.groupsHaveFocus == true {
             feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))

@@ -20,23 +20,29 @@ package struct MessagesPanel: BackgroundPanel {
             .restoreAll, .openFile,
         ])
 
-    /// The reading that is shown.
+    /// The messages that the panel shows, with the state of their reading; nil until something is read.
     package var feed: MessageFeed?
     /// The files whose messages exist nowhere else; nil until the console has looked for such files.
     var onlyInFiles: [(path: String, count: Int)]?
 
     package init() {}
 
+    /// The line that other panels show while a queue is held, or a tail or a stream is being read. Nil for a file,
+    /// which does not involve the broker.
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
         // While a move is running, the stop key applies to the move.
         if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
         let name = feed.order.target.name
         let stopKey = state.keyName(of: .stopMove)
-        let line =
-            feed.isQueue
-            ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stopKey) puts them back"
-            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.receivedCount.grouped) received  :messages shows it  \(stopKey) stops it"
+        let line: String
+        if feed.isQueue {
+            let heldCount = (feed.hold?.held ?? 0).grouped
+            line = "holding \(heldCount) of \(name)  :messages shows them  \(stopKey) puts them back"
+        } else {
+            let source = feed.isTail ? "tail of \(name)" : "stream \(name)"
+            line = "\(source): \(feed.log.receivedCount.grouped) received  :messages shows it  \(stopKey) stops it"
+        }
         // Switching to another broker stops the reading, so that no tail stays bound and no messages stay held unseen.
         return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
     }
@@ -47,7 +53,8 @@ package struct MessagesPanel: BackgroundPanel {
 
     /// The queue, exchange or stream that is being read; nil until a message is selected.
     package static func target(_ state: any PanelContext) -> ObjectRef? {
-        state.feed.flatMap { $0.log.selected == nil ? nil : ObjectRef(.messages, $0.order.target) }
+        guard let feed = state.feed, feed.log.selected != nil else { return nil }
+        return ObjectRef(.messages, feed.order.target)
     }
 
 }
@@ -81,13 +88,13 @@ extension Action {
         name: "previous-message", defaultKeys: [.left, "h"], label: "previous",
         description: "open the message before this one",
         group: .move, needs: [.openMessage], footerRank: 1,
-        run: MessageFeed.changing { $0.turnMessage(-1) })
+        run: MessageFeed.changing { $0.openMessage(movingBy: -1) })
 
     static let nextMessage = Action(
         name: "next-message", defaultKeys: [.right, "l"], label: "next",
         description: "open the message after this one",
         group: .move, needs: [.openMessage], footerRank: 1,
-        run: MessageFeed.changing { $0.turnMessage(1) })
+        run: MessageFeed.changing { $0.openMessage(movingBy: 1) })
 
     static let changeReading = Action(
         name: "change-reading", defaultKeys: ["n"], label: "change",
@@ -111,7 +118,8 @@ extension Action {
 }
 
 extension MessageFeed {
-    fileprivate mutating func turnMessage(_ step: Int) {
+    /// Opens the next message (`step` 1) or the previous one (-1), scrolled to its top.
+    fileprivate mutating func openMessage(movingBy step: Int) {
         log.move(by: step)
         openMessageTopLine = 0
     }
@@ -124,6 +132,7 @@ extension Precondition {
     }
     fileprivate static let openMessage = Precondition { $0.isMessageOpen ? nil : "no message is open" }
 
+    /// Requires that a message is visible, either in the preview or because it is open.
     fileprivate static let shownMessage = Precondition { state in
         state.messagesLayout.preview == nil ? openMessage.refusal(state) : nil
     }
@@ -134,6 +143,7 @@ extension Precondition {
         state.feed?.isQueue == true || state.feed?.isTail == true ? state.writeGuard.refusal(at: state.now) : nil
     }
 
+    /// Requires that the selected exchange can be tailed. An exchange that is not listed is judged by its name alone.
     fileprivate static let tailable = Precondition { state in
         guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }
         let exchange = state.monitor.exchanges.value?.items.first { $0.id == id }
@@ -142,7 +152,8 @@ extension Precondition {
 }
 
 extension Mutation {
-    /// Begins a tail. The change is complete once the queue is bound, but the tail continues.
+    /// Begins a tail of an exchange. The mutation is complete once the temporary queue is bound, but the tail
+    /// continues. `ticket` identifies the ``MessageFeed`` that receives the messages.
     static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
         Mutation(
             words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
@@ -171,7 +182,7 @@ extension Mutation {
             usesAMQP: true,
             didEnd: { state, result in
                 guard case .failure = result, state.feed?.ticket == ticket else { return [] }
-                // The panel shows the reason.
+                // The Messages panel shows the failure itself, so clear the status line if that panel is open.
                 return MessagesPanel.markFailedIfNeeded(after: result)
                     + (state.panel == .messages ? [.status(nil)] : [])
             })

@@ -10,8 +10,10 @@ import WarrenTerminal
 struct MessagesLayout {
     /// The box of the list. It contains the counts, the column headings, the rows, and an explanation of the state.
     let box: Rect
+    /// The screen rows that list the messages.
     let rows: Range<Int>
-    let words: Rect
+    /// The area under the rows, for the sentence that explains the state of the reading.
+    let explanation: Rect
     /// The groups, under the list; nil if the screen is too short.
     let groups: Rect?
     /// The selected message: beside the list on a wide screen, under it on a tall one.
@@ -22,8 +24,11 @@ struct MessagesLayout {
     /// From this width on, the preview stands beside the list.
     private static let sideBySideColumns = 110
     /// The height of the panel on an 80×24 screen. The list keeps at least this many rows above a preview.
-    private static let standardBody = ChromeLayout(Size(columns: 80, rows: 24)).panel.rows
+    private static let standardPanelRows = ChromeLayout(Size(columns: 80, rows: 24)).panel.rows
+    /// If the list has fewer rows than this, no groups are shown.
+    private static let minRowsForGroups = 12
 
+    /// Divides the panel between the list and the preview, and then the list's part between messages and groups.
     init(_ size: Size, groups groupCount: Int) {
         let whole = Rect(size)
         page = (0..<size.rows).dropFirst().dropLast()
@@ -32,24 +37,30 @@ struct MessagesLayout {
             listArea = whole.share(0, of: 2)
             preview = whole.share(1, of: 2)
         } else {
-            listArea = size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardBody)) : whole
+            listArea =
+                size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardPanelRows)) : whole
             preview = listArea.rows < whole.rows ? whole.below(listArea.rows) : nil
         }
-        let groupRows = listArea.rows >= 12 ? min(groupCount, listArea.rows / 5) : 0
-        box = listArea.top(listArea.rows - (groupRows > 0 ? groupRows + 2 : 0))
+        // The groups get at most a fifth of the list's area, plus two rows for their border.
+        let groupRows = listArea.rows >= Self.minRowsForGroups ? min(groupCount, listArea.rows / 5) : 0
+        let groupBoxRows = groupRows > 0 ? groupRows + 2 : 0
+        box = listArea.top(listArea.rows - groupBoxRows)
         groups = groupRows > 0 ? listArea.below(box.rows) : nil
+        // The first two rows in the box hold the counts and the column headings.
         let list = TitledBox.inside(box).below(2)
-        let rowCount = max(0, list.rows - (list.rows >= 8 ? 2 : 1))
+        let explanationRows = list.rows >= 8 ? 2 : 1
+        let rowCount = max(0, list.rows - explanationRows)
         rows = list.row..<list.row + rowCount
-        words = list.below(rowCount)
+        explanation = list.below(rowCount)
     }
 
-    /// The width of the lines of a message.
+    /// The width of a message's lines: that of the whole panel if the message is open, and otherwise that of the
+    /// preview. The border and its padding take four columns.
     func pageWidth(isOpen: Bool, in size: Size) -> Int {
         (isOpen ? size.columns : preview?.columns ?? size.columns) - 4
     }
 
-    /// The first row on the screen.
+    /// The index of the first message that is visible in the list.
     func top(of log: MessageLog) -> Int {
         RowWindow.top(previous: log.top, selected: log.cursor, visible: rows.count, count: log.rows.count)
     }
@@ -87,18 +98,18 @@ enum MessagesPanelView {
         words.draw(in: TitledBox.inside(box), &canvas)
     }
 
+    /// Draws one message over the whole panel, scrolled to the line `top`. The corner of the border reports a failed
+    /// reading, or else the number of lines below the screen.
     private static func drawOpenMessage(
         _ page: MessagePage, from top: Int, _ feed: MessageFeed, _ layout: MessagesLayout, _ state: any PanelContext,
         _ canvas: inout Canvas
     ) {
         let whole = Rect(canvas.size)
         let hiddenCount = page.lines.count - top - layout.page.count
-        let name = name(of: feed, state) + " in " + feed.order.target.name
-        let failure = if case .failed = feed.phase { feed.state } else { nil as Phrase? }
-        drawBorder(
-            TitledBox(name, isFocused: true), failure ?? (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key),
-            in: whole,
-            &canvas)
+        let title = selectedMessageTitle(of: feed, state) + " in " + feed.order.target.name
+        var note: Phrase = (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key)
+        if case .failed = feed.phase { note = feed.state }
+        drawBorder(TitledBox(title, isFocused: true), note, in: whole, &canvas)
         draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
     }
 
@@ -115,7 +126,7 @@ enum MessagesPanelView {
                     ? ExchangesPanel.charts(.exchange(id), state.monitor) : QueueCharts.all(.queue(id), state.monitor))
         }
         let moreHint = neededRows > area.rows ? "\(state.keyName(of: .open)) shows all" : nil
-        TitledBox(name(of: feed, state), note: moreHint).drawBorder(in: area, &canvas)
+        TitledBox(selectedMessageTitle(of: feed, state), note: moreHint).drawBorder(in: area, &canvas)
         draw(feed.page?.lines[...] ?? [], in: TitledBox.inside(area), &canvas)
     }
 
@@ -129,10 +140,13 @@ enum MessagesPanelView {
                 ? [] : [RelatedObjects.List("Exchanges to tail", busiestFirst, ExchangeRows.columns)])
     }
 
-    private static func name(of feed: MessageFeed, _ state: any PanelContext) -> String {
+    /// Names the selected message by its position: "offset 12" in a stream, "line 12" in a file, otherwise "message
+    /// 12".
+    private static func selectedMessageTitle(of feed: MessageFeed, _ state: any PanelContext) -> String {
         guard let entry = feed.log.selected else { return "" }
         if let offset = entry.message.offset { return (feed.file == nil ? "offset " : "line ") + "\(offset)" }
-        return "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
+        return "message \((entry.number + 1).grouped)"
+            + (feed.isTail ? " at \(arrivalTime(of: entry.message, state))" : "")
     }
 
     /// Draws a box's border with a note in its corner. The title is shortened to leave room for the note.
@@ -145,6 +159,7 @@ enum MessagesPanelView {
         canvas.putInCorner([note.text], note.role, of: area)
     }
 
+    /// Draws the box of the list: the counts on its first row, then the table of messages, then the explanation.
     private static func drawList(
         _ feed: MessageFeed, _ state: any PanelContext, _ layout: MessagesLayout, _ canvas: inout Canvas
     ) {
@@ -153,36 +168,41 @@ enum MessagesPanelView {
         drawBorder(box, feed.state, in: layout.box, &canvas)
         let inside = TitledBox.inside(layout.box)
         var pen = inside.column
-        for (text, role) in feed.figures where pen + min(TextWidth.of(text), 20) <= inside.endColumn {
+        // A count that does not fit is truncated if at least this many columns remain, and is otherwise left out.
+        let minTruncatedWidth = 20
+        for (text, role) in feed.figures where pen + min(TextWidth.of(text), minTruncatedWidth) <= inside.endColumn {
             pen += canvas.put(TextWidth.cutEnd(text, inside.endColumn - pen), role, column: pen, row: inside.row) + 2
         }
         let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
         canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
         // If the list is empty, the explanation uses its rows, so that a long error fits.
-        feed.words(key: state.keyName(of:)).draw(in: feed.log.rows.isEmpty ? inside.below(2) : layout.words, &canvas)
+        feed.words(key: state.keyName(of:)).draw(
+            in: feed.log.rows.isEmpty ? inside.below(2) : layout.explanation, &canvas)
     }
 
-    private typealias Cells = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
+    private typealias ListColumn = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
 
     /// The columns before the body; the last ones are dropped first if there is no room.
-    private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [Cells] {
+    private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [ListColumn] {
+        // The clamping keeps the conversion to `Int` from trapping.
         let now = Int(min(max(state.wallTime, 0), 1e12))
-        let position: Cells =
+        let position: ListColumn =
             switch feed.order {
-            case .tail: ("RECEIVED", false, .dim, { clock($0.message, state) })
+            case .tail: ("RECEIVED", false, .dim, { arrivalTime(of: $0.message, state) })
             case .stream, .file:
                 (feed.file == nil ? "OFFSET" : "LINE", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
             case .queue: ("#", true, .dim, { "\($0.number + 1)" })
             }
-        let key: Cells = (
+        let key: ListColumn = (
             "KEY", false, .text, { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
         )
-        let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
+        let size: ListColumn = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
+        // Only a queue or a file gets the columns for a message's age, task and failure.
         guard feed.isQueue || feed.file != nil else { return [position, key, size] }
-        let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
-        let why: Cells = ("WHY", false, .text, { $0.failure?.reason ?? "" })
-        let from: Cells = ("FROM", false, .text, { $0.failure?.originName ?? "" })
-        let task: Cells = ("TASK", false, .text, { $0.task ?? "" })
+        let age: ListColumn = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
+        let why: ListColumn = ("WHY", false, .text, { $0.failure?.reason ?? "" })
+        let from: ListColumn = ("FROM", false, .text, { $0.failure?.originName ?? "" })
+        let task: ListColumn = ("TASK", false, .text, { $0.task ?? "" })
         return [position, age, task, why, from, size, key]
     }
 
@@ -201,10 +221,12 @@ enum MessagesPanelView {
         let end = canvas.size.columns - 1
         // The latest messages are measured too, so that the columns do not move with every message.
         let entriesToMeasure = visibleEntries + feed.log.rows.suffix(20)
+        // The first three columns are reserved for the cursor and the mark.
         var pen = 3
+        let maxCellWidth = max(12, end / 4)
         for column in columns(feed, state) {
             let widestCell = entriesToMeasure.map { TextWidth.of(column.text($0)) }.max() ?? 1
-            let width = max(column.head.count, min(widestCell, max(12, end / 4)))
+            let width = max(column.head.count, min(widestCell, maxCellWidth))
             guard widestCell > 0, pen + width <= end else { continue }
             canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.isFigure)
             for (row, entry) in zip(1..., visibleEntries) {
@@ -216,6 +238,7 @@ enum MessagesPanelView {
         return pen
     }
 
+    /// Draws the start of each body from the screen column `pen` on, unless too little room remains.
     private static func drawBodies(of visibleEntries: [MessageLog.Entry], at pen: Int, _ canvas: inout Canvas) {
         let end = canvas.size.columns - 1
         let minBodyWidth = 10
@@ -227,6 +250,8 @@ enum MessagesPanelView {
         }
     }
 
+    /// Ticks the marked messages, and highlights the selected one. If nothing is marked and the groups have the focus,
+    /// it ticks the messages of the selected group instead. `top` is the index of the first visible entry.
     private static func drawMarksAndSelection(
         of visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, top: Int, _ canvas: inout Canvas
     ) {
@@ -245,6 +270,7 @@ enum MessagesPanelView {
         canvas.restyle(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .selection)
     }
 
+    /// Draws one row for each group of messages: a meter for its share of all messages, its count, and its label.
     private static func drawGroups(
         _ feed: MessageFeed, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
@@ -262,15 +288,16 @@ enum MessagesPanelView {
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
                 canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meterWidth)
                 canvas.put(group.count.grouped, .text, endingAt: meterWidth + 2 + countWidth, row: row)
-                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meterWidth - countWidth - 4)
-                canvas.put(label, .text, column: meterWidth + 3 + countWidth, row: row)
+                let labelColumn = meterWidth + 3 + countWidth
+                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - labelColumn - 1)
+                canvas.put(label, .text, column: labelColumn, row: row)
                 if feed.groupsHaveFocus, top + row == log.groupCursor { highlightRow(row, &canvas) }
             }
         }
     }
 
     /// The local time of day at which a message arrived: "09:30:05.120".
-    private static func clock(_ message: ReadMessage, _ state: any PanelContext) -> String {
+    private static func arrivalTime(of message: ReadMessage, _ state: any PanelContext) -> String {
         state.clock.time(Double(message.receivedAt) / 1_000, decimals: 3)
     }
 

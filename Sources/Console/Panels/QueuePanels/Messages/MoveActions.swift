@@ -37,6 +37,8 @@ extension Mutation {
     /// confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         let (verb, inProgress) = order.verbs
+        // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
+        let takesFromQueue = order.source == .queue
         return Mutation(
             words: Words(
                 verb: verb, inProgress: inProgress.capitalizedFirst,
@@ -52,8 +54,8 @@ extension Mutation {
             },
             perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)
             },
-            onlyReads: order.keeps && order.source != .queue && !order.publishes,
-            usesAMQP: order.source == .queue || order.publishes,
+            onlyReads: order.keeps && !takesFromQueue && !order.publishes,
+            usesAMQP: takesFromQueue || order.publishes,
             job: .move,
             didEnd: { state, result in
                 var effects = effectsAfterMove(order, state)
@@ -64,6 +66,8 @@ extension Mutation {
             })
     }
 
+    /// Removes the progress line, and notes in the status if the user stopped the move. After a restore, it also
+    /// recounts the messages that exist only in files.
     private static func effectsAfterMove(_ order: MoveOrder, _ state: any PanelContext) -> [PanelEffect] {
         var effects = [QueuesPanel.change { $0.move = nil }]
         if let move = state[QueuesPanel.self].move, move.isStopping { effects.append(.appendToStatus("; stopped")) }
@@ -71,6 +75,8 @@ extension Mutation {
         return effects
     }
 
+    /// Removes the messages that have left their queue from the browser's list. The marks are cleared only if the whole
+    /// order was carried out.
     private static func removeFromBrowser(_ tally: MoveTally, of order: MoveOrder, _ state: any PanelContext)
         -> [PanelEffect]
     {
@@ -83,7 +89,8 @@ extension Mutation {
 }
 
 extension BrokerServices {
-    /// Carries out an order, and posts its progress.
+    /// Carries out an order, and posts its progress. If `holder` is the ticket of a ``MessageFeed`` that holds the
+    /// messages unacked, that feed's mover is used.
     ///
     /// - Throws: If no AMQP address is known, or the mover's error.
     package func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) async throws(EndpointError) -> MoveTally {

@@ -14,7 +14,7 @@ extension Form {
 
     /// The form that moves or copies a queue's messages: to a queue, through an exchange, or back to where they failed.
     /// `sendsBack` preselects the last of these. Sending back first reads the messages into a ``MessageFeed``, which
-    /// gets `ticket` as its identifier.
+    /// gets `ticket` as its identifier. `copies` is the directory for safety copies; nil if none may be made.
     package static func move(from queue: QueueID, sendsBack: Bool, copies: String?, _ ticket: Ticket, at now: Duration)
         -> Form
     {
@@ -24,10 +24,11 @@ extension Form {
                 .suggestion(.count, "all"), .text(.selection), .choice(.mode, MoveMode.allCases),
             ] + safetyField(copies), at: now
         ) { fields throws(Problem) in
-            var order = MoveOrder(
-                from: queue, to: try target(fields, from: queue), keeps: fields[.mode].chosen(MoveMode.self) != .move)
+            let isCopy = fields[.mode].chosen(MoveMode.self) != .move
+            var order = MoveOrder(from: queue, to: try target(fields, from: queue), keeps: isCopy)
             order.selection = try selection(fields[.selection].text, field: .selection)
-            let limit = order.keeps ? HoldStatus.maxMessages : MoveOrder.all
+            // The originals of a copy are held unacked until it ends, so their number is limited.
+            let limit = isCopy ? HoldStatus.maxMessages : MoveOrder.all
             let typedCount = fields[.count].text == "all" ? limit : Int(fields[.count].text)
             guard let count = typedCount, (1...limit).contains(count) else {
                 throw Problem(.count, "all, or a count from 1 to \(limit.grouped)")
@@ -39,24 +40,30 @@ extension Form {
         }.overAMQP
     }
 
-    /// Moves or copies the messages that are chosen in the browser. `body` is the new body of an edited one. `notes` is
-    /// the directory for ``RestoreNotes``.
+    /// The form that moves or copies the messages that are chosen in the browser. Messages that the browser does not
+    /// hold unacked can only be copied.
+    ///
+    /// - Parameters:
+    ///   - body: The new body, if the user has edited a message.
+    ///   - copies: The directory for safety copies; nil if none may be made.
+    ///   - notes: The directory for ``RestoreNotes``.
     package static func move(
         _ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, notes: String? = nil, at now: Duration
     ) -> Form {
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
         let summary = choice.words + (body.map { " It gets the new body (\($0.count.counting("byte")))." } ?? "")
-        let isEditedInQueue = body != nil && choice.holder != nil
+        let isHeld = choice.holder != nil
+        let isEditedInQueue = body != nil && isHeld
         let belongsInOwnQueue = isEditedInQueue || choice.file != nil
         let suggestedTarget = belongsInOwnQueue && !sendsBack ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
             fields: targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack) + [
-                .choice(.mode, choice.holder == nil ? [.copy] : MoveMode.allCases)
-            ] + safetyField(choice.holder == nil ? nil : copies), at: now
+                .choice(.mode, isHeld ? MoveMode.allCases : [.copy])
+            ] + safetyField(isHeld ? copies : nil), at: now
         ) { fields throws(Problem) in
             // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
-            let forbiddenTarget = body == nil && choice.holder != nil ? choice.from : nil
+            let forbiddenTarget = body == nil && isHeld ? choice.from : nil
             let target = try target(fields, from: forbiddenTarget)
             var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
@@ -64,7 +71,8 @@ extension Form {
         }.overAMQP.about(summary)
     }
 
-    /// Writes the chosen messages to a file.
+    /// The form that writes the chosen messages to a file, for which it suggests `name`. Messages that the browser
+    /// holds unacked can also be removed from their queue afterwards.
     package static func save(_ choice: MessageChoice, as name: String, at now: Duration) -> Form {
         let summary = "\(choice.words) They go to a file of JSON lines that only you can read."
         return Form(
@@ -82,12 +90,13 @@ extension Form {
         }.about(summary)
     }
 
-    /// The switch that turns the safety copy off; empty if copies are not allowed.
+    /// The switch that turns the safety copy off. Empty if `copies`, the directory for such copies, is nil.
     static func safetyField(_ copies: String?) -> [Field] {
         let hint = "Saves any message that this action could make the broker drop."
         return copies == nil ? [] : [.flag(.safetyCopy, true).hint(hint)]
     }
 
+    /// The directory for safety copies, `copies`, unless the user has turned them off in the form.
     static func safetyCopies(_ copies: String?, _ fields: [Field]) -> String? {
         fields[.safetyCopy].isOn ? copies : nil
     }
@@ -106,13 +115,18 @@ extension Form {
         }
     }
 
-    private static func targetFields(in vhost: String, to: String = "", sendsBack: Bool) -> [Field] {
-        let kind = Field.choice(.targetType, TargetType.allCases, sendsBack ? .origin : nil)
+    /// The fields for the target's name and its type. `sendsBack` preselects the messages' origin as the type.
+    private static func targetFields(in vhost: String, to suggestedName: String = "", sendsBack: Bool) -> [Field] {
+        let typeField = Field.choice(.targetType, TargetType.allCases, sendsBack ? .origin : nil)
+        // Typing a name switches the target from the origin to a queue.
+        @Sendable func impliedType(_ fields: [Field]) -> String? {
+            let type: TargetType = fields[.target].text.isEmpty ? .origin : .queue
+            return type.rawValue
+        }
         return [
-            .text(.target, to).completing(
+            .text(.target, suggestedName).completing(
                 .destinations(in: vhost, exchangesIf: { $0[.targetType].chosen(TargetType.self) == .exchange })),
-            // Typing a name switches the target from the origin to a queue.
-            sendsBack ? kind.following { ($0[.target].text.isEmpty ? TargetType.origin : .queue).rawValue } : kind,
+            sendsBack ? typeField.following(impliedType) : typeField,
         ]
     }
 

@@ -26,7 +26,7 @@ package struct MoveUnderWay: Hashable, Sendable {
 }
 
 extension PanelEffect {
-    /// The progress of the running move.
+    /// Records the progress of the running move in the Queues panel.
     static func moving(_ tally: MoveTally) -> PanelEffect { QueuesPanel.change { $0.move?.tally = tally } }
 }
 

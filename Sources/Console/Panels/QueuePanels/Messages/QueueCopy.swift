@@ -32,21 +32,24 @@ package struct QueueCopy: Hashable, Sendable {
 
     package var directory: String { (path as NSString).deletingLastPathComponent }
 
+    /// The move of all ready messages from the queue into the file.
     private var order: MoveOrder {
         var order = MoveOrder(from: queue, to: .file(path))
         order.safetyCopies = directory
         return order
     }
 
-    private func radius(_ queueInfo: QueueInfo, undo: Undo?, _ condition: String) -> BlastRadius {
-        let bytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map {
-            $0 &+ $1 &* Self.lineOverheadBytes
+    /// The text of the confirmation. `caveat` is the sentence in which a purge and a deletion differ.
+    private func blastRadius(_ queueInfo: QueueInfo, undo: Undo?, caveat: String) -> BlastRadius {
+        let bytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map { bodyBytes, messageCount in
+            bodyBytes &+ messageCount &* Self.lineOverheadBytes
         }
+        let messages = queueInfo.messagesReady?.counting("ready message") ?? "The ready messages"
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
         return BlastRadius(undo: undo) { age in
             [
-                "\(queueInfo.messagesReady?.counting("ready message") ?? "The ready messages") (\(age)) will be saved to a copy, \(size): \(path)",
-                "Each is removed after it is written to disk. " + condition,
+                "\(messages) (\(age)) will be saved to a copy, \(size): \(path)",
+                "Each is removed after it is written to disk. " + caveat,
                 "A message with another user's user-id can be restored only by that user.",
             ]
         }
@@ -75,9 +78,9 @@ package struct QueueCopy: Hashable, Sendable {
         }
         purge.readBlastRadius = { endpoint, _ throws(EndpointError) in
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            return radius(
+            return blastRadius(
                 queueInfo, undo: .restoring(restore, to: queue),
-                "Unacked messages stay, and so do those that arrive meanwhile.")
+                caveat: "Unacked messages stay, and so do those that arrive meanwhile.")
         }
         return purge
     }
@@ -93,9 +96,9 @@ package struct QueueCopy: Hashable, Sendable {
             let undo = plainRadius.undo.map(alsoRestoringMessages)
             let quorumWarning =
                 queueInfo.type == .quorum ? " A message that is published at the last moment is lost." : ""
-            return radius(
+            return blastRadius(
                 queueInfo, undo: undo,
-                "The queue is deleted only if it then has no ready or unacked messages and no consumers."
+                caveat: "The queue is deleted only if it then has no ready or unacked messages and no consumers."
                     + quorumWarning)
         }
         return deletion
@@ -109,6 +112,7 @@ package struct QueueCopy: Hashable, Sendable {
             if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
         } catch {
             tally.problem = error.message
+            // The broker may have deleted the queue without its answer arriving.
             if error.leavesResultUnknown, error != .cancelled {
                 tally.problem = "it is not known whether the queue is deleted: \(error.message)"
                 return tally
@@ -122,6 +126,7 @@ package struct QueueCopy: Hashable, Sendable {
     private func alsoRestoringMessages(_ undo: Undo) -> Undo {
         Undo(
             target: queue, hint: "brings it back", question: undo.question, button: "Restore",
+            // Keep only the first sentence, because the next one says that the messages are gone.
             sentences: undo.sentences.prefix(1) + Self.restoreSentences, steps: undo.steps + [restore],
             refusal: undo.refusal)
     }
@@ -131,7 +136,10 @@ package struct QueueCopy: Hashable, Sendable {
             + "An interrupted restore resumes where it stopped. The copy is kept."
     ]
 
-    /// Returns why the queue was not deleted; nil if it was.
+    /// Polls the queue until the broker reports it as empty, and then deletes it. Gives up if it still has messages
+    /// after a timeout. Any further messages that are saved meanwhile are added to `tally`.
+    ///
+    /// - Returns: Why the queue was not deleted; nil if it was.
     private func deleteIfEmpty(_ context: BrokerServices, _ tally: inout MoveTally) async throws(EndpointError)
         -> String?
     {
@@ -160,7 +168,10 @@ package struct QueueCopy: Hashable, Sendable {
         }
     }
 
-    /// Returns why the queue was not deleted; nil if it was.
+    /// Deletes the queue, unless one more move finds messages or consumers. Messages that it saves are added to
+    /// `tally`.
+    ///
+    /// - Returns: Why the queue was not deleted; nil if it was.
     private func deleteAfterFinalMove(_ context: BrokerServices, _ tally: inout MoveTally, isClassic: Bool)
         async throws(EndpointError) -> String?
     {
@@ -183,26 +194,30 @@ extension Mutation {
     /// there may be no messages to restore.
     package func adjusted(to tally: MoveTally) -> Mutation {
         var mutation = self
+        // After a problem, assume that the queue still exists. The undo then needs only its last step, the restore.
         if tally.problem != nil, let restore = undo?.steps.last {
             mutation.removes = nil
             mutation.undo = .restoring(restore, to: target)
         }
+        // An empty copy needs no restore, which is the only step that runs as a job.
         if tally.moved == 0 { mutation.undo?.steps.removeAll { $0.job != nil } }
         return mutation
     }
 
-    /// Adds the option "keep a copy" to this mutation's confirmation, unless `copy` is nil. `keeping` builds the
+    /// Adds the option "keep a copy" to this mutation's confirmation, unless `copy` is nil. `makeCopying` builds the
     /// mutation that runs instead of this one if the user turns the option on.
-    func offeringCopy(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation
+    func offeringCopy(_ copy: QueueCopy?, _ makeCopying: @escaping @Sendable (QueueCopy, Mutation) -> Mutation)
+        -> Mutation
     {
         guard let copy else { return self }
         var offer = self
         let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
-                var withCopy = keeping(copy, self)
+                var withCopy = makeCopying(copy, self)
+                // Turning the option off again leads back to this mutation.
                 withCopy.options = [
-                    Option(label: label, isOn: true, isCondition: false) { offeringCopy(copy, keeping) }
+                    Option(label: label, isOn: true, isCondition: false) { offeringCopy(copy, makeCopying) }
                 ]
                 return withCopy
             })
@@ -266,6 +281,7 @@ struct ListCopies: PanelRequest {
         let path: String
         let bytes: Int
         let time: Date
+        /// The queue of the file's first message; nil if the file is empty.
         let queue: Result<QueueID?, MessageFileError>
     }
 
@@ -276,6 +292,7 @@ struct ListCopies: PanelRequest {
         Task {
             do {
                 let files = try read()
+                // Do not replace a dialog that was opened while the files were being read.
                 context.post([QueuesPanel.update { _, state in state.dialog == nil ? [menu(of: files)] : [] }])
             } catch {
                 context.post([.refuse("\(folder) cannot be read: \(error.systemReason)")])
@@ -283,17 +300,20 @@ struct ListCopies: PanelRequest {
         }
     }
 
+    /// Lists the copies in the folder, the newest first.
     private func read() throws -> [CopyFile] {
         guard FileManager.default.fileExists(atPath: folder) else { return [] }
-        return try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }.map {
-            name in
-            let path = folder + "/" + name
-            let attributes = try FileManager.default.attributesOfItem(atPath: path)
-            return CopyFile(
-                path: path, bytes: attributes[.size] as? Int ?? 0,
-                time: attributes[.modificationDate] as? Date ?? Date(),
-                queue: Result { () throws(MessageFileError) in try MessageFileReader(path: path).next()?.queue })
-        }.sorted { $0.time > $1.time }
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }
+        let files = try names.map { try copyFile(at: folder + "/" + $0) }
+        return files.sorted { $0.time > $1.time }
+    }
+
+    private func copyFile(at path: String) throws -> CopyFile {
+        let attributes = try FileManager.default.attributesOfItem(atPath: path)
+        return CopyFile(
+            path: path, bytes: attributes[.size] as? Int ?? 0,
+            time: attributes[.modificationDate] as? Date ?? Date(),
+            queue: Result { () throws(MessageFileError) in try MessageFileReader(path: path).next()?.queue })
     }
 
     private func menu(of files: [CopyFile]) -> PanelEffect {
@@ -304,6 +324,7 @@ struct ListCopies: PanelRequest {
         return .dialog(menu)
     }
 
+    /// A copy's line in the menu. Its age and size take the place of the mark before the text.
     private func menuLine(for file: CopyFile) -> (mark: String, text: String) {
         let age = Figures.age(.seconds(Date().timeIntervalSince(file.time)))
         let ageWidth = 4
@@ -326,6 +347,7 @@ struct ListCopies: PanelRequest {
     }
 
     private func run(_ command: Command, on file: CopyFile, _ state: any PanelContext) -> [PanelEffect] {
+        // Browsing changes nothing, so it is allowed even if the console is read-only or locked.
         if command == .browse { return [.request(OpenFile(path: file.path))] }
         if let refusal = state.writeGuard.refusal(at: state.now) {
             return [.refuse("\(command.rawValue): \(refusal)")]
@@ -341,6 +363,8 @@ struct ListCopies: PanelRequest {
         }
     }
 
+    /// Deletes a copy from the disk. If some of its messages exist nowhere else, the user must type its name to
+    /// confirm.
     private func removal(of file: CopyFile) -> Mutation {
         Mutation(
             words: Mutation.Words(

@@ -52,13 +52,14 @@ extension StreamStart {
 
     /// Parses one of the ``forms``; nil for any other text. A time is local time, which is `utcOffset` ahead of UTC.
     init?(_ text: String, utcOffset: Duration) {
+        // ISO 8601 separates the date from the time with a "T" instead of a space.
         let text = text.split(separator: " ").joined(separator: "T")
-        let units: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        let secondsPerUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
         if let namedStart = ["first": StreamStart.first, "last": .last, "next": .next][text] {
             self = namedStart
         } else if let offset = Int(text), offset >= 0 {
             self = .offset(offset)
-        } else if let unit = text.last.flatMap({ units[$0] }), let count = UInt32(text.dropLast()) {
+        } else if let unit = text.last.flatMap({ secondsPerUnit[$0] }), let count = UInt32(text.dropLast()) {
             self = .ago(Int(count) * unit)
         } else {
             // Complete a partial date or time to the 20 characters of an ISO 8601 timestamp.

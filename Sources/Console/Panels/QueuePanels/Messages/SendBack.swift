@@ -9,16 +9,19 @@ import WarrenPanelKit
 package struct SendBack: Sendable {
     /// The move that the user asked for. Its source is still the whole queue, not a list of messages.
     package let order: MoveOrder
+    /// Whether the move has been presented for confirmation, or started without one.
     package var hasOfferedMove = false
     /// The status message about the move, which is shown again once the other messages are back in their queue.
     package var result: StatusMessage?
 }
 
 extension MessageFeed {
-    /// Asks for confirmation once the messages are read. After the answer, it puts the remaining messages back.
+    /// Takes the next step of sending messages back. Once the messages are read, it offers the move. Once the move has
+    /// ended or was declined, or if there is nothing to move, it stops reading, which requeues the remaining messages.
     mutating func advanceSendBack(_ state: any PanelContext) -> [PanelEffect] {
-        guard let sendBack, isActive, hold?.isReading == false, state.dialog == nil, state[QueuesPanel.self].move == nil
-        else { return [] }
+        guard let sendBack, isActive, hold?.isReading == false else { return [] }
+        let isWaitingForUserOrMove = state.dialog != nil || state[QueuesPanel.self].move != nil
+        guard !isWaitingForUserOrMove else { return [] }
         var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
         let hasMessagesToMove = !order.listed.isEmpty || order.remainder > 0
         if !sendBack.hasOfferedMove, hasMessagesToMove {

@@ -27,10 +27,9 @@ package struct PoliciesPanel: ListPanel {
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        let policy = state.monitor.policies.value?.first { $0.ref == ref }
-        return policy.map {
-            ObjectDetail($0, state.monitor.everyQueue.value, among: state.monitor.policies.value ?? [])
-        }
+        let policies = state.monitor.policies.value ?? []
+        guard let policy = policies.first(where: { $0.ref == ref }) else { return nil }
+        return ObjectDetail(policy, state.monitor.everyQueue.value, among: policies)
     }
 
     /// Tables of the queues that the policy applies to and of the queues without any policy. Empty unless all queues
@@ -45,7 +44,7 @@ package struct PoliciesPanel: ListPanel {
             ("Queues under \(policy.title)", queues.filter(policy.applies)),
             ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),
         ]
-        relatedObjects.lists = groups.filter { !$1.isEmpty }.map { title, queues in
+        relatedObjects.lists = groups.filter { _, queues in !queues.isEmpty }.map { title, queues in
             RelatedObjects.List(title, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }
         }
         return relatedObjects

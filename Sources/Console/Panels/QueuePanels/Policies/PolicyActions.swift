@@ -24,7 +24,7 @@ extension Action {
         name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
         description: "clear the policy; its settings stop applying immediately",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.policies, .tag(.policymaker), .operatorIfSelected], footerRank: 4, naming: .target,
+        needs: [.policies, .tag(.policymaker), .administratorForOperatorPolicy], footerRank: 4, naming: .target,
         run: { state in
             if let id = state.target(as: ObjectRef.operatorPolicy) {
                 return [.confirm(.clearOperatorPolicy(id))]
@@ -38,13 +38,14 @@ extension Precondition {
         endpoint.hasPolicies ? nil : "\(endpoint.productTitle) has no policies"
     }
 
-    fileprivate static let operatorIfSelected = Precondition { state in
+    /// Only an administrator may change an operator policy. Any other selection passes.
+    fileprivate static let administratorForOperatorPolicy = Precondition { state in
         state.target(as: ObjectRef.operatorPolicy) == nil ? nil : Precondition.tag(.administrator).refusal(state)
     }
 
     fileprivate static let editablePolicy = Precondition { state in
         guard let policy = state.targetPolicy else { return nil }
-        guard !policy.isEditableInForm else { return operatorIfSelected.refusal(state) }
+        if policy.isEditableInForm { return administratorForOperatorPolicy.refusal(state) }
         return "\(policy.name) contains control characters or values that the form cannot edit"
     }
 }
@@ -53,6 +54,8 @@ extension PanelContext {
     /// The selected or open policy as it was listed.
     fileprivate var targetPolicy: PolicyInfo? { monitor.policies.value?.first { $0.ref == list.target } }
 
+    /// Opens the form that edits `existingPolicy`, or adds a policy if that is nil. For a new policy it suggests the
+    /// vhost that the lists are limited to, or else that of the selected policy.
     fileprivate func openPolicyForm(_ existingPolicy: PolicyInfo?) -> [PanelEffect] {
         let vhost = existingPolicy?.vhost ?? pageRequest.vhost ?? targetPolicy?.vhost ?? "/"
         let policies = monitor.policies.value ?? []
@@ -118,15 +121,18 @@ extension BlastRadius {
 }
 
 extension Form {
-    /// Sets a new policy, or changes an existing one.
+    /// The form that changes `existingPolicy`, or sets a new policy if that is nil. It refuses to overwrite another
+    /// of `allPolicies`.
     static func setPolicy(
         _ existingPolicy: PolicyInfo?, vhost: String, among allPolicies: [PolicyInfo] = [],
         endpoint: EndpointCapabilities?,
         at now: Duration
     ) -> Form {
         let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
+        // The existing policy's target remains a choice even if it is not among the usual ones.
         let extraTargets = [existingPolicy?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
-        let choosesKind = existingPolicy == nil && endpoint?.user?.has(.administrator) != false
+        // Only an administrator can add an operator policy. A user whose tags are unknown may try.
+        let offersOperatorPolicy = existingPolicy == nil && endpoint?.user?.has(.administrator) != false
         let operatorField = Field.flag(.isOperator, false).hint(
             "limits that apply on top of a queue's policy; the lower value wins")
         return Form(
@@ -138,7 +144,7 @@ extension Form {
                 .choice(.appliesTo, targets + extraTargets, existingPolicy?.appliesTo),
                 .text(.priority, "\(existingPolicy?.priority ?? 0)"),
                 .arguments(.definition, existingPolicy?.definition ?? [:], known: .policyKeys),
-            ] + (choosesKind ? [operatorField] : []), at: now
+            ] + (offersOperatorPolicy ? [operatorField] : []), at: now
         ) { fields throws(Problem) in
             var policy = try checkedPolicy(from: fields, endpoint: endpoint)
             policy.isOperator = existingPolicy?.isOperator ?? fields[.isOperator].isOn

@@ -16,7 +16,7 @@ enum PolicyMiss: Hashable {
     fileprivate init?(_ policy: PolicyInfo, _ queue: QueueInfo, among policies: [PolicyInfo]) {
         let type = queue.type ?? .classic
         guard !policy.applies(to: queue) else { return nil }
-        // A queue without a type belongs to LavinMQ, which has other rules.
+        // The table of unsupported settings is RabbitMQ's, so skip it for LavinMQ, whose queues have no type.
         if queue.type != nil, let setting = policy.settings(lackedBy: type, in: .rabbitMQ4).first {
             self = .unsupported(setting: setting, type: type)
             return
@@ -27,7 +27,7 @@ enum PolicyMiss: Hashable {
         self = winner.priority == policy.priority ? .tied(with: winner.name) : .outranked(by: winner.name)
     }
 
-    /// Whether the author of the policy probably did not intend this.
+    /// Whether the author of the policy probably did not intend this. Only losing to a higher priority is expected.
     var isSurprising: Bool { if case .outranked = self { false } else { true } }
 
     var words: String {
@@ -40,7 +40,9 @@ enum PolicyMiss: Hashable {
 }
 
 extension PolicyInfo {
-    /// The queues that the policy matches and does not apply to, sorted by name. Empty if the pattern cannot be parsed.
+    /// The queues that the policy matches but does not apply to, sorted by name. Empty if the pattern cannot be parsed.
+    ///
+    /// - Throws: If matching uses up `budget`, which limits the work spent on regular expressions.
     func misses(
         in queues: [QueueInfo], among policies: [PolicyInfo], budget: inout Pattern.Budget
     ) throws(Pattern.LimitReached) -> [(queue: QueueID, why: PolicyMiss)] {

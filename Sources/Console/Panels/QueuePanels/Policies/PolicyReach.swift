@@ -31,7 +31,7 @@ struct PolicyReach: Hashable, Sendable {
     /// Maximum number of names in a sentence; the others are counted.
     private static let namesShown = 5
 
-    /// What clearing the policy does, in whole sentences.
+    /// What clearing the policy does, in whole sentences. `age` is the text that says how old the data is.
     func sentences(age: String) -> [String] {
         let names = queues.prefix(Self.namesShown).joined(separator: ", ")
         let moreSuffix = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""

@@ -39,24 +39,27 @@ enum PolicyRows {
     /// policy still does.
     private static let maxMatches = 20_000
 
+    /// Builds a row for each policy. A row warns of the first queue that its policy matches but unexpectedly does not
+    /// apply to.
     static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [Row<ListedPolicy>] {
         let allPolicies = monitor.policies.value ?? []
         let queues = monitor.everyQueue.value
-        let queuesToMatch = queues.flatMap { $0.items.count * allPolicies.count <= maxMatches ? $0.items : nil } ?? []
+        let loadedQueues = queues?.items ?? []
+        let queuesToMatch = loadedQueues.count * allPolicies.count <= maxMatches ? loadedQueues : []
         var budget = Pattern.Budget()
         return policies.map { policy in
             var warning: String?
             do throws(Pattern.LimitReached) {
-                let miss = try policy.misses(in: queuesToMatch, among: allPolicies, budget: &budget).first(
-                    where: \.why.isSurprising)
+                let misses = try policy.misses(in: queuesToMatch, among: allPolicies, budget: &budget)
+                let miss = misses.first(where: \.why.isSurprising)
                 warning = miss.map { "matches \($0.queue.name), but \($0.why.words)" }
             } catch {
                 warning = error.description
             }
-            let words = warning ?? "\(policy.settings); it applies to \(policy.queueCountText(in: queues))"
+            let explanation = warning ?? "\(policy.settings); it applies to \(policy.queueCountText(in: queues))"
             return Row(
                 policy.ref, ListedPolicy(info: policy, queueCount: policy.count(in: queues), isMarked: warning != nil),
-                showsVhost: monitor.showsVhost, words: "\(policy.title): \(words).",
+                showsVhost: monitor.showsVhost, words: "\(policy.title): \(explanation).",
                 role: warning == nil ? .dim : .warning)
         }
     }
@@ -76,12 +79,14 @@ extension PolicyInfo {
 
     /// Whether the form can edit the policy without altering its texts or settings.
     var isEditableInForm: Bool {
-        let text = Form.text(of: definition)
-        return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)
-            && (try? Form.arguments(text, field: .definition, known: .policyKeys)) == definition
+        let definitionText = Form.text(of: definition)
+        let fitsInFields = [vhost, name, pattern, definitionText].allSatisfy(Form.Field.holds)
+        guard fitsInFields else { return false }
+        let reparsedDefinition = try? Form.arguments(definitionText, field: .definition, known: .policyKeys)
+        return reparsedDefinition == definition
     }
 
-    /// Whether it applies to a queue.
+    /// Whether the broker reports this policy as the queue's policy or operator policy. The pattern is not checked.
     package func applies(to queue: QueueInfo) -> Bool {
         queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
@@ -116,6 +121,7 @@ extension ObjectDetail {
         add("priority", "\(policy.priority)")
         add(arguments: policy.definition, "DEFINITION")
         head("APPLIES TO \(policy.queueCountText(in: queues))")
+        // If the queues cannot be counted, they cannot be listed either.
         guard policy.count(in: queues) != nil else { return }
         for queue in (queues?.items ?? []).filter(policy.applies).sorted(by: { $0.name < $1.name }) {
             lines.append(.row(queue.name, .text, Link(opens: .queue(queue.id))))

@@ -13,7 +13,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
     package var nodes: [ClusterNode]
     package var links: [FaultState.Link] = []
 
-    /// Reads nodes, queues and injected faults.
+    /// Reads nodes, queues and injected faults. `fault` is the fault that is about to be injected, if any.
     ///
     /// - Throws: The endpoint's error, or `notFound` if a node of the fault does not exist.
     package static func read(
@@ -28,6 +28,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
         var nodes = faults?.nodes.map { ClusterNode(name: $0.name, state: $0.state) } ?? []
         var page = Page<QueueInfo>(whole: [])
         do throws(EndpointError) {
+            // The fault state already lists the nodes. Any other broker must be asked for them.
             if faults == nil { nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) } }
             page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
         } catch {
@@ -44,7 +45,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
         return snapshot
     }
 
-    /// Reads the cluster before the leaders are spread.
+    /// Reads the cluster for the confirmation of rebalancing the leaders, and checks that rebalancing is safe.
     ///
     /// - Throws: If the broker would move mirrored classic queues too. RabbitMQ 3 moves such a queue by deleting every
     ///   copy but the one on the new node, and that copy may lack messages
@@ -63,7 +64,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
         return try await read(endpoint)
     }
 
-    /// What a fault would do, in whole sentences.
+    /// What a fault would do, in whole sentences. `age` is the text that says how old this snapshot is.
     package func sentences(for fault: Fault, age: String) -> [String] {
         let impact = FaultImpact(of: fault, queues: queues, nodes: nodes, links: links)
         var sentences: [String] = []
@@ -75,7 +76,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
             sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
         }
         if let caveat = Self.caveat(for: fault) { sentences.append(caveat) }
-        sentences.append(readSentence(age))
+        sentences.append(dataAgeSentence(age))
         return sentences
     }
 
@@ -114,24 +115,30 @@ package struct ClusterSnapshot: Hashable, Sendable {
     /// How many quorum queues each node leads, and what rebalancing the leaders does.
     func leaderSentences(age: String) -> [String] {
         let leaders = queues.filter { $0.type == .quorum }.compactMap(\.leader)
-        let counts = nodes.filter(\.isServing).map { node in "\(node.name) \(leaders.count { $0 == node.name })" }
+        let counts = nodes.filter(\.isServing).map { node -> String in
+            let ledQueueCount = leaders.count { $0 == node.name }
+            return "\(node.name) \(ledQueueCount)"
+        }
         return [
             "Leaders of quorum queues: " + counts.joined(separator: ", ") + ".",
             "Leaders move until they are spread evenly. A queue's confirms pause while its"
-                + " leader moves. Nothing is lost.", readSentence(age),
+                + " leader moves. Nothing is lost.", dataAgeSentence(age),
         ]
     }
 
-    private func readSentence(_ age: String) -> String {
+    /// Says how old the snapshot is, and how many queues it covers if that is not all of them.
+    private func dataAgeSentence(_ age: String) -> String {
         let scope =
             queues.count < queueCount
             ? " covers \(queues.count.grouped) of \(queueCount.grouped) queues and" : ""
         return "This data\(scope) is \(age)."
     }
 
+    /// Names the first few queues and counts the rest: "a, b, c and 4 more".
     package static func list(_ queues: [QueueID]) -> String {
-        let names = queues.prefix(3).map(\.name).joined(separator: ", ")
-        return queues.count > 3 ? "\(names) and \((queues.count - 3).grouped) more" : names
+        let maxNames = 3
+        let names = queues.prefix(maxNames).map(\.name).joined(separator: ", ")
+        return queues.count > maxNames ? "\(names) and \((queues.count - maxNames).grouped) more" : names
     }
 }
 

@@ -36,7 +36,7 @@ extension QueueCheck {
 }
 
 extension PanelContext {
-    /// Converts a queue in the background, or continues its conversion.
+    /// The mutation that converts a queue to a quorum queue in the background, or resumes an interrupted conversion.
     package func conversion(of id: QueueID) -> Mutation {
         .convert(Conversion.order(for: id, safetyCopies: newCopiesDirectory))
     }
@@ -73,12 +73,15 @@ extension Mutation {
             readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
             refusal: move.refusal, willStart: move.willStart,
             perform: conversionWork(order), usesAMQP: true, job: .move, didEnd: move.didEnd)
-        var readdressing = order
-        readdressing.allowsReaddressing = true
-        conversion.performAtOwnRisk = conversionWork(readdressing)
+        // If the user accepts the risk, the conversion may also give messages another exchange or routing key.
+        var riskyOrder = order
+        riskyOrder.allowsReaddressing = true
+        conversion.performAtOwnRisk = conversionWork(riskyOrder)
         return conversion
     }
 
+    /// The work that runs a conversion. It consists of more than one move, so each report of progress carries the order
+    /// of the current move as well as its tally.
     private static func conversionWork(_ order: MoveOrder) -> Work {
         { context throws(EndpointError) in
             guard let mover = context.mover as? any QueueLocking else {

@@ -21,11 +21,13 @@ extension CountedQueues {
         var parts: [(String, ThemeRole)] = []
         if let firstMissing = counts.missing.first {
             let moreSuffix = counts.missing.count > 1 ? " +\(counts.missing.count - 1)" : ""
-            let room = state.panelSize.columns >= Self.wideColumns ? 60 : 0
-            parts.append((state.nodeNames.fit("no metrics: \(firstMissing.node)\(moreSuffix)", room), .warning))
+            // A width of 0 always shortens the node's name.
+            let maxWidth = state.panelSize.columns >= Self.wideColumns ? 60 : 0
+            parts.append((state.nodeNames.fit("no metrics: \(firstMissing.node)\(moreSuffix)", maxWidth), .warning))
         }
         let readTimes = state.queuesOnScreen.compactMap { readAt[$0] }
-        guard let age = readTimes.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
+        guard let oldestReadTime = readTimes.min() else { return parts }
+        let age = max(.zero, state.viewedAt - oldestReadTime)
         let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * Self.intervalsUntilOld
         let role: ThemeRole = isOld ? .warning : .dim
         switch counts.source {
@@ -83,7 +85,8 @@ extension MonitorState {
 
     /// When the oldest counts in the list of queues were read.
     var queuesCountedAt: Duration? {
-        let isMixed = counted?.counts.missing.isEmpty == false
-        return queues.sampledAt.map { isMixed ? $0 - QueueCounts.missingNodesInterval : $0 }
+        // The queues of a node that reports no metrics are counted less often, so their counts may be that much older.
+        let hasNodesWithoutMetrics = counted?.counts.missing.isEmpty == false
+        return queues.sampledAt.map { hasNodesWithoutMetrics ? $0 - QueueCounts.missingNodesInterval : $0 }
     }
 }

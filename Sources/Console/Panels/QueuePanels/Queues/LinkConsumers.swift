@@ -7,7 +7,8 @@ import WarrenTerminal
 
 /// The consumers of a queue that are links of AMQP 1.0 clients. They have credit instead of a prefetch, and no channel.
 enum LinkConsumers {
-    /// Returns the table of ordinary consumers, if there are any, followed by a table of the links.
+    /// Returns the table of ordinary consumers, if there are any, followed by a table of the links. `others` lays out
+    /// the first table. Links that `links` does not describe are counted in a last line.
     static func lines(
         _ consumers: [ConsumerInfo], _ links: QueueLinks?, others: ([ConsumerInfo]) -> [ObjectDetail.Line]
     ) -> [ObjectDetail.Line] {
@@ -43,6 +44,7 @@ enum LinkConsumers {
             link.hasTimedOut == true ? .warning : .text, ObjectDetail.Link(opens: .connection(connection.name)))
     }
 
+    /// Explains why the client of a link is not known.
     private static func whyUnknown(_ links: QueueLinks?) -> String {
         guard let links else { return "client not loaded; RabbitMQ 4.1 and later report it" }
         if let error = links.error { return error.message }

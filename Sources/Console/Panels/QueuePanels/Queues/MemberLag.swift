@@ -10,16 +10,18 @@ struct MemberLag: Hashable, Sendable {
     /// How many committed entries it has not written; nil if it does not report its log.
     let entries: Int?
 
-    /// The members that lag: first those that do not answer, then those that are furthest behind.
+    /// The members that lag: first those that do not answer, then those that are furthest behind. Empty if no leader
+    /// reports a commit index to compare with.
     static func all(_ replicas: [ReplicaStatus]) -> [MemberLag] {
         guard let commitIndex = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
-        return replicas.compactMap { replica in
+        let lags = replicas.compactMap { replica -> MemberLag? in
             guard replica.isUp, let lastWritten = replica.lastWritten else {
                 return MemberLag(node: replica.node, entries: nil)
             }
             let entries = max(0, commitIndex) - max(0, lastWritten)
             return entries >= leastEntries ? MemberLag(node: replica.node, entries: entries) : nil
-        }.sorted { $0.entries ?? .max > $1.entries ?? .max }
+        }
+        return lags.sorted { ($0.entries ?? .max) > ($1.entries ?? .max) }
     }
 
     /// "rabbit@mq-2 is 52,000 log entries behind".

@@ -12,17 +12,18 @@ private struct NewQueue {
     private(set) var settings: QueueSettings
     private(set) var deadLetters: (id: QueueID, settings: QueueSettings)?
 
-    /// Reads the fields of the form. `namesClassic` says whether a classic queue is declared with an explicit type.
+    /// Reads the fields of the form. If `declaresClassicType` is false, a classic queue is declared without a type.
     ///
     /// - Throws: A problem only for values that RabbitMQ would refuse.
-    init(_ fields: [Form.Field], namesClassic: Bool, isRabbitMQ: Bool) throws(Form.Problem) {
+    init(_ fields: [Form.Field], declaresClassicType: Bool, isRabbitMQ: Bool) throws(Form.Problem) {
         id = QueueID(vhost: fields[.vhost].text, name: fields[.name].text)
         try Form.check(name: id.name, field: .name, what: "a queue")
         if id.vhost.isEmpty { throw Form.Problem(.vhost, "a vhost is required; the default one is \"/\"") }
         let type = QueueType(rawValue: fields[.type].text)
         try Self.checkFlags(fields, for: type)
         if type == .stream { try Self.checkStreamFields(fields) }
-        let declaredType = type == .classic && !namesClassic ? nil : type
+        // A nil type declares the queue without the `x-queue-type` argument.
+        let declaredType = type == .classic && !declaresClassicType ? nil : type
         var arguments = try Self.limitArguments(fields)
         if fields[.deadLetterQueue].isOn {
             let name = id.name + ".dlq"
@@ -38,6 +39,7 @@ private struct NewQueue {
                 QueueSettings(durable: true, autoDelete: false, type: declaredType, arguments: noLimit)
             )
         }
+        // Arguments that the user typed override those derived from the other fields.
         arguments.merge(try Form.arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)) { $1 }
         settings = QueueSettings(
             durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn, type: declaredType,
@@ -89,6 +91,7 @@ private struct NewQueue {
         return arguments
     }
 
+    /// Parses a positive whole number; nil if the field is empty. `unit` appears in the error message.
     private static func number(_ field: Form.Field, of unit: String) throws(Form.Problem) -> Int? {
         if field.text.isEmpty { return nil }
         guard let number = Int32(field.text), number > 0 else {
@@ -106,6 +109,7 @@ private struct NewQueue {
         return [queueSentence, "Creates \(deadLetters.id.name) for its rejected and expired messages\(limit)."]
     }
 
+    /// The mutation that declares the queue, after its dead-letter queue if it gets one.
     var mutation: Mutation {
         let declaration = Mutation.declareQueue(id, settings)
         guard let (deadLetterID, deadLetterSettings) = deadLetters else { return declaration }
@@ -133,6 +137,8 @@ private struct NewQueue {
 }
 
 extension Form {
+    /// The form that declares a queue, by default in `vhost`. The preselected type follows the default queue type of
+    /// the vhost that is entered, which is looked up in `vhosts`.
     static func declareQueue(
         vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
     ) -> Form {
@@ -144,7 +150,7 @@ extension Form {
         let vhostsWithDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
             try NewQueue(
-                fields, namesClassic: isRabbitMQ4 || vhostsWithDefaultType.contains(name: fields[.vhost].text),
+                fields, declaresClassicType: isRabbitMQ4 || vhostsWithDefaultType.contains(name: fields[.vhost].text),
                 isRabbitMQ: endpoint?.product == .rabbitMQ)
         }
         return Form(
@@ -190,6 +196,7 @@ extension PanelContext {
         var form = Form.declareQueue(
             vhost: order.id.vhost, among: monitor.vhosts.value ?? [], endpoint: monitor.capabilities, at: now)
         let filledFields = try fields(of: order)
+        // A field that the order does not fill keeps the form's default.
         form.fields = filledFields + form.fields.filter { field in !filledFields.contains { $0.key == field.key } }
         guard case .change(let mutation) = try form.make(form.fields) else {
             preconditionFailure("the form that declares a queue has no second step")
@@ -197,6 +204,9 @@ extension PanelContext {
         return (mutation, form.summary)
     }
 
+    /// The form's fields, filled in with the values of `order`.
+    ///
+    /// - Throws: If a text cannot be entered into a field, or the broker does not have the queue type.
     private func fields(of order: QueueOrder) throws(Form.Problem) -> [Form.Field] {
         let texts: [(key: FieldKey, text: String)] = [
             (.name, order.id.name), (.vhost, order.id.vhost), (.arguments, order.arguments.joined(separator: " ")),

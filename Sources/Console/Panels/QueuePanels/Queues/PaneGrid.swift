@@ -14,7 +14,8 @@ struct PaneGrid {
     /// The total height of the grid.
     private(set) var rows = 0
 
-    /// Fails if `size` is too small for all panes.
+    /// Packs the panes into bands, gives each band its height, and then places the panes. Fails if `size` is too small
+    /// for all of them.
     init?(_ state: any PanelContext, in size: Size) {
         guard size.rows > Self.leastRows else { return nil }
         let bands = Self.bands(state, width: size.columns)
@@ -29,6 +30,7 @@ struct PaneGrid {
             spareRows -= 1
         }
         for (band, height) in zip(bands, heights) {
+            // The columns that a band does not need are shared equally among its panes.
             let spareWidth = Rect(column: 0, row: 0, columns: size.columns - band.width, rows: 0)
             var column = 0
             for (index, (pane, neededWidth)) in band.panes.enumerated() {

@@ -57,6 +57,7 @@ private enum QueueChange: String {
         self == .purge ? .purgeQueue(id, copy: copy) : .deleteQueue(id, ifEmpty: false, ifUnused: false, copy: copy)
     }
 
+    /// Returns the purge or deletion that first moves the queue's messages into `copy`.
     func mutation(keeping copy: QueueCopy) -> Mutation {
         self == .purge ? copy.purge(inPlaceOf: mutation(copy.queue)) : copy.delete(inPlaceOf: mutation(copy.queue))
     }
@@ -72,8 +73,10 @@ extension PanelContext {
     /// Asks the user to confirm purging or deleting the marked queues, or the selected queue if none are marked.
     fileprivate func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [PanelEffect] {
         guard actsOnMarks else {
-            return act(on: targetQueue) {
-                [.confirm(change.mutation($0, offering: knownQueue?.isStream == true ? nil : copy(of: $0)))]
+            return act(on: targetQueue) { id in
+                // Messages cannot be moved out of a stream, so no copy is offered for one.
+                let offeredCopy = knownQueue?.isStream == true ? nil : copy(of: id)
+                return [.confirm(change.mutation(id, offering: offeredCopy))]
             }
         }
         return [.confirmAll(bulkQuestion(change, checks))]
@@ -89,23 +92,24 @@ extension PanelContext {
         let totals = MessageTotals(of: eligibleQueues)
         let count = eligibleQueues.count.counting("queue")
         let loss = totals.lossText(of: change)
-        var extraSentences = BlastRadius.sentences(heldBack: totals.heldBack, isPurge: change == .purge)
+        let heldBackSentences = BlastRadius.sentences(heldBack: totals.heldBack, isPurge: change == .purge)
+        var refusalSentences: [String] = []
         if let firstRefused, let reason = refusal(firstRefused) {
             let otherRefusedCount = markedQueues.count - eligibleQueues.count - 1
             let more = otherRefusedCount > 0 ? ", and \(otherRefusedCount.grouped) more" : ""
-            extraSentences.append("Left out: \(firstRefused.name) (\(reason))\(more).")
+            refusalSentences.append("Left out: \(firstRefused.name) (\(reason))\(more).")
         }
+        let extraSentences = heldBackSentences + refusalSentences
 
         let ids = eligibleQueues.map(\.id)
         let typingReason = reasonToType(before: eligibleQueues, totals)
         let withoutCopies = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
-            [extraSentences] age in ["\(loss) (as listed \(age) ago)."] + extraSentences
+            age in ["\(loss) (as listed \(age) ago)."] + extraSentences
         }
         let verb = change.rawValue.capitalizedFirst
         var question = BulkDialog(
             "\(verb) \(count)?", button: verb, withoutCopies,
-            keepingCopies: keepingCopies(
-                change, eligibleQueues, refusalSentences: Array(extraSentences.suffix(firstRefused == nil ? 0 : 1))),
+            keepingCopies: keepingCopies(change, eligibleQueues, refusalSentences: refusalSentences),
             listedAt: monitor.queuesCountedAt, at: now)
         question.objects = eligibleQueues.map { queue in
             "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(\.grouped) ?? "an unknown number") ready"
@@ -150,6 +154,7 @@ extension PanelContext {
 private struct MessageTotals {
     let ready: Int
     let unacked: Int
+    /// The delayed messages and dead letters, which are neither ready nor unacked.
     let heldBack: Int
     /// The number of queues for which the broker has reported no counts.
     let uncountedQueues: Int
@@ -161,6 +166,7 @@ private struct MessageTotals {
         uncountedQueues = queues.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
     }
 
+    /// Says how many messages the change destroys. The figures are lower bounds if some queues have no counts.
     func lossText(of change: QueueChange) -> String {
         func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
         return change == .purge

@@ -12,7 +12,12 @@ struct QueueCheck: Sendable {
     /// that one marked queue passes, because the action skips the others.
     var asPrecondition: Precondition {
         Precondition { state in
-            let queues = state.actsOnMarks ? state.markedRows.compactMap(\.queue) : state.knownQueue.map { [$0] } ?? []
+            var queues: [QueueInfo] = []
+            if state.actsOnMarks {
+                queues = state.markedRows.compactMap(\.queue)
+            } else if let selectedQueue = state.knownQueue {
+                queues = [selectedQueue]
+            }
             let reasons = queues.map { refusal($0, state) }
             let anyQueuePasses = reasons.contains(nil)
             return anyQueuePasses ? nil : reasons.first ?? nil
@@ -33,8 +38,8 @@ struct QueueCheck: Sendable {
     /// Requires that a majority of the queue's members is up. It checks both the queue's state and the list of nodes,
     /// because either may be out of date. A drained node counts as down, because it has stopped its members.
     static let hasMajority = QueueCheck { queue, state in
-        let downNodes = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
-            \.name)
+        let nodes = state.monitor.nodes.value ?? []
+        let downNodes = nodes.filter { $0.running == false || $0.beingDrained == true }.map(\.name)
         let members = Set(queue.members ?? [])
         let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
         return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil

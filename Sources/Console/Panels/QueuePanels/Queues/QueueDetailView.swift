@@ -13,15 +13,19 @@ enum QueueDetailView {
         let panes: Rect
         /// The layout of the panes; nil if they share one box as tabs.
         let grid: PaneGrid?
-        let words: RowDescription
+        /// The sentence in the summary box: an error, or else the description of the queue.
+        let sentence: RowDescription
 
         init(_ row: QueueRow, _ state: any PanelContext) {
             let whole = Rect(state.panelSize)
-            words =
+            sentence =
                 state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
                 ?? RowDescription(row)
             // A narrow box keeps two lines for the sentence, so that the boxes do not move when the sentence changes.
-            let sentenceRows = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
+            let minSentenceRows = whole.columns < 120 ? 2 : 1
+            let sentenceRows = max(minSentenceRows, sentence.lines(width: whole.columns - 4, limit: 2).count)
+            // The border takes two rows, the figures and the traits one each. A short screen gets only one row for the
+            // sentence, and a very short one only the figures.
             let summaryRows =
                 switch whole.rows {
                 case 14...: 4 + sentenceRows
@@ -30,12 +34,14 @@ enum QueueDetailView {
                 }
             summary = whole.top(summaryRows)
             let belowSummary = whole.below(summary.rows)
+            // If there is room for charts, they get a third of the rest, or all that a grid of the panes leaves free.
             let minChartRows = whole.rows >= 18 ? max(5, belowSummary.rows / 3) : 0
             grid = minChartRows == 0 ? nil : PaneGrid(state, in: belowSummary.below(minChartRows).size)
             charts = belowSummary.top(grid.map { belowSummary.rows - $0.rows } ?? minChartRows)
             panes = belowSummary.below(charts.rows)
         }
 
+        /// The area of a pane: its place in the grid, or the box that all panes share as tabs.
         func box(of pane: QueuePane) -> Rect {
             guard var area = grid?.areas[pane] else { return panes }
             area.row += panes.row
@@ -54,7 +60,7 @@ enum QueueDetailView {
         canvas.draw(box, in: layout.summary) { inner in
             drawFigures(row, state, &inner)
             drawTraits(["vhost \(ref.id.vhost)"] + traits(row.queue), &inner)
-            layout.words.draw(in: Rect(inner.size).below(2), &inner)
+            layout.sentence.draw(in: Rect(inner.size).below(2), &inner)
         }
         TimeChart.draw(QueueCharts.all(ref, state.monitor), state, in: layout.charts, &canvas)
         drawPanes(layout, state, &canvas)
@@ -82,6 +88,7 @@ enum QueueDetailView {
         }
     }
 
+    /// The short facts under the figures: the queue's type and flags, its node, its running members and its policies.
     private static func traits(_ queue: QueueInfo) -> [String] {
         var kind = [
             queue.mirrors?.isEmpty == false ? "mirrored classic (deprecated)" : queue.type?.rawValue ?? "type –"
@@ -100,6 +107,8 @@ enum QueueDetailView {
         return traits
     }
 
+    /// Draws the queue's main figures on the first row, as many as fit. Delayed messages and dead letters are inserted
+    /// after the unacked count.
     private static func drawFigures(_ row: QueueRow, _ state: any PanelContext, _ canvas: inout Canvas) {
         let queue = row.queue
         let figures: [(String, String)] = [
@@ -136,6 +145,7 @@ enum QueueDetailView {
         canvas.putInBorder(tabs, column: 2, row: area.row, of: area)
     }
 
+    /// Draws the lines of a pane that fit in `area`. Only the active pane scrolls and has a cursor.
     private static func drawLines(
         _ pane: QueuePane, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {

@@ -18,8 +18,13 @@ struct QueueFamily: Sendable {
 
     var members: [QueueRow] { retries + deadLetters }
 
+    /// Whether a part of the name other than the first marks a retry queue, as in `orders.retry`.
     fileprivate static func hasRetryWord(_ name: String) -> Bool {
-        name.split { ".-_:".contains($0) }.dropFirst().contains(where: retryWords.contains)
+        nameParts(name).dropFirst().contains(where: retryWords.contains)
+    }
+
+    private static func nameParts(_ name: String) -> [Substring] {
+        name.split { ".-_:".contains($0) }
     }
 
     /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
@@ -54,11 +59,12 @@ struct QueueFamily: Sendable {
     private static func membership(
         of id: QueueID, among listedIDs: Set<QueueID>
     ) -> (workQueue: QueueID, holdsDeadLetters: Bool)? {
-        let words = id.name.split { ".-_:".contains($0) }
+        let words = nameParts(id.name)
         for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
             let nameBeforeSeparator = id.name[..<word.startIndex].dropLast()
             let workQueue = QueueID(vhost: id.vhost, name: String(nameBeforeSeparator))
             guard listedIDs.contains(workQueue) else { continue }
+            // A name such as `orders.retry.dlq` is a dead-letter queue, although its first marker says "retry".
             let endsWithDeadWord = words.last.map(deadWords.contains) == true
             return (workQueue, endsWithDeadWord || deadWords.contains(word))
         }
@@ -67,17 +73,18 @@ struct QueueFamily: Sendable {
 }
 
 extension Column<QueueRow> {
-    /// A column with the total ready messages of the folded queues that `members` returns.
+    /// A column with the total ready messages of the folded queues that `members` returns. The total is unknown if any
+    /// of them has no count. The cell is empty without such queues, and takes the colour of their worst problem.
     static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
         let ready: Read<Int?> = { row in
             guard let queues = members(row), !queues.isEmpty else { return nil }
             let counts = queues.compactMap(\.queue.messagesReady)
             return counts.count == queues.count ? counts.saturatedSum : nil
         }
-        return count(title, 5, 0, meaning, ready).dimmedIfZero.written {
-            members($0)?.isEmpty == false ? Figures.count(ready($0)) : ""
-        }
-        .styled { members($0)?.filter(\.isProblem).map(\.severity).max()?.role }.hiddenIfEmpty
+        return count(title, 5, 0, meaning, ready).dimmedIfZero
+            .written { row in members(row)?.isEmpty == false ? Figures.count(ready(row)) : "" }
+            .styled { row in members(row)?.filter(\.isProblem).map(\.severity).max()?.role }
+            .hiddenIfEmpty
     }
 }
 

@@ -19,7 +19,8 @@ struct QueueMembers {
         nodes = [leader].compactMap { $0 } + followers
     }
 
-    /// A table with one line for each member.
+    /// A table with one line for each member or mirror, with log positions if the members have reported them. A queue
+    /// that is not replicated gets a sentence instead.
     var lines: [ObjectDetail.Line] {
         if nodes.isEmpty { return [.row("the broker does not report the queue's node", .dim, nil)] }
         if queue.mirrors?.isEmpty == false { return mirrorLines }
@@ -36,6 +37,7 @@ struct QueueMembers {
         return replicas.isEmpty ? memberLines : replicaLines(replicas)
     }
 
+    /// The table without log positions, for when the members' own reports are not available.
     private var memberLines: [ObjectDetail.Line] {
         table(
             ["MEMBER", "ROLE"],
@@ -46,18 +48,19 @@ struct QueueMembers {
             })
     }
 
+    /// The table of each member's Raft state. Members that are down or lag behind are highlighted.
     private func replicaLines(_ replicas: [ReplicaStatus]) -> [ObjectDetail.Line] {
         let laggingNodes = MemberLag.all(replicas).map(\.node)
         return table(
             ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
             replicas.map { replica in
                 let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
-                let isOnline = replica.isUp && queue.online?.contains(replica.node) ?? true
+                let isOnline = replica.isUp && (queue.online?.contains(replica.node) ?? true)
                 let isBehind = laggingNodes.contains(replica.node)
                 let figures = [
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
                     replica.snapshotIndex,
-                ].map { $0.map(Self.whole) ?? Figures.notProvided }
+                ].map { $0.map(Self.exactText) ?? Figures.notProvided }
                 guard isOnline else { return ([replica.node, "down"] + figures, .critical) }
                 return ([replica.node, role] + figures, isBehind ? .warning : .text)
             })
@@ -76,13 +79,18 @@ struct QueueMembers {
     /// Lays out a table. Each row has a node, to which it links, then the node's role, and then any figures.
     private func table(_ heads: [String], _ rows: [(cells: [String], role: ThemeRole)]) -> [ObjectDetail.Line] {
         let texts = TextTable.lines([heads] + rows.map(\.cells), figures: 2..<heads.count, widest: 20)
-        return [.row(texts[0], .dim, nil)] + zip(texts.dropFirst(), rows).map { .row($0, $1.role, link($1.cells[0])) }
+        var lines: [ObjectDetail.Line] = [.row(texts[0], .dim, nil)]
+        for (text, row) in zip(texts.dropFirst(), rows) {
+            let node = row.cells[0]
+            lines.append(.row(text, row.role, link(node)))
+        }
+        return lines
     }
 
     private func link(_ node: String) -> ObjectDetail.Link { ObjectDetail.Link(opens: .node(node)) }
 
     /// Formats a log index without abbreviation, up to nine digits, so that members can be compared.
-    private static func whole(_ index: Int) -> String {
+    private static func exactText(_ index: Int) -> String {
         index.magnitude < 1_000_000_000 ? "\(index)" : Figures.count(index)
     }
 }

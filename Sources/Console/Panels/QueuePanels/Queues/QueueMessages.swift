@@ -15,11 +15,11 @@ struct QueueMessages {
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
         if queue.type == .quorum, endpoint?.product != .lavinMQ {
-            add("delivery limit", Self.limitText(queue, endpoint))
-            if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
+            add("delivery limit", Self.deliveryLimitText(queue, endpoint))
+            if let retry = queue.delayedRetry { add("delayed retry", Self.delayedRetryText(retry)) }
         }
         if let delayedCount = queue.messagesDelayed, delayedCount > 0 {
-            add("delayed", count: delayedCount, Self.retryTimes(queue))
+            add("delayed", count: delayedCount, Self.nextRetryText(queue))
         }
         if let deadLetterCount = queue.messagesDeadLettered, deadLetterCount > 0 {
             let note = "not yet confirmed via \(queue.deadLetterTarget)"
@@ -33,6 +33,7 @@ struct QueueMessages {
         add("unacked", count: queue.messagesUnacknowledged, "")
     }
 
+    /// Adds a line with a right-aligned count and a note. The line is dimmed if the count is 0 or unknown.
     private mutating func add(_ label: String, count: Int?, _ note: String, _ role: ThemeRole = .text) {
         let figure = TextWidth.padLeft(count.map(\.grouped) ?? Figures.notProvided, 7)
         add(label, note.isEmpty ? figure : "\(figure)  \(note)", (count ?? 0) == 0 ? .dim : role)
@@ -42,7 +43,7 @@ struct QueueMessages {
         lines.append(.row(TextWidth.padRight(label, 16) + text, role, nil))
     }
 
-    private static func limitText(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
+    private static func deliveryLimitText(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
         let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
         guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
             return "none: a message may return forever"
@@ -54,7 +55,7 @@ struct QueueMessages {
     /// Turns a delayed-retry setting such as "all (min: 1000ms, max: 30000ms)" into plain words. Text in any other
     /// format is returned unchanged. The broker delays a message by the minimum times its delivery count, up to the
     /// maximum.
-    private static func words(retry: String) -> String {
+    private static func delayedRetryText(_ retry: String) -> String {
         if retry == "disabled" { return "off" }
         guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
             let (minDelay, maxDelay) = both(Int(match.2), Int(match.3))
@@ -63,10 +64,12 @@ struct QueueMessages {
         let triggers = [
             "all": "every return", "failed": "a failed delivery", "returned": "a return that is not a failure",
         ]
-        return "\(times.joined(separator: " to ")) after \(triggers[String(match.1)] ?? String(match.1))"
+        let mode = String(match.1)
+        return "\(times.joined(separator: " to ")) after \(triggers[mode] ?? mode)"
     }
 
-    private static func retryTimes(_ queue: QueueInfo) -> String {
+    /// Says when the next delayed message is due; empty if the broker does not report that.
+    private static func nextRetryText(_ queue: QueueInfo) -> String {
         // Dates after the year 9999 have no ISO form.
         let year10000InMilliseconds = 253_402_300_800_000
         guard let next = queue.nextDelayedAt, (0..<year10000InMilliseconds).contains(next) else { return "" }
@@ -97,8 +100,8 @@ extension QueueInfo {
     /// How many dead letters RabbitMQ forwards at a time (`dead_letter_worker_consumer_prefetch`).
     private static let deadLetterPrefetch = 32
 
-    /// Whether dead letters are stuck in the queue. A healthy queue may have a few in transit, but its length then
-    /// keeps changing.
+    /// Whether dead letters are stuck in the queue: there are more than RabbitMQ forwards at a time, or the queue's
+    /// length does not change. A healthy queue may have a few in transit, but its length then keeps changing.
     var hasDeadLetterBacklog: Bool {
         guard let count = self.messagesDeadLettered, count > 0 else { return false }
         let isLengthConstant = (self.messagesDetails?.rate ?? 0) == 0
@@ -110,12 +113,16 @@ extension QueueInfo {
     /// Where the dead letters go, as text for the user.
     var deadLetterTarget: String {
         guard let exchange = deadLetterExchange else { return "its dead-letter exchange" }
-        return exchange.isEmpty
-            ? QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange" : "exchange \(exchange)"
+        guard exchange.isEmpty else { return "exchange \(exchange)" }
+        // The default exchange routes to the queue that the routing key names.
+        return QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange"
     }
 
     /// How many of its members are down; nil if it has none, or the broker does not say.
-    var membersDown: Int? { both(self.members, self.online).map { Set($0).subtracting($1).count } }
+    var membersDown: Int? {
+        guard let members = self.members, let online = self.online else { return nil }
+        return Set(members).subtracting(online).count
+    }
 
     /// The ready messages by priority, the highest first.
     fileprivate var priorities: [(priority: Int, count: Int)] {

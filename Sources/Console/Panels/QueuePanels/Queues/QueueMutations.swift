@@ -53,6 +53,8 @@ extension Mutation {
     }
 
     /// Deletes a queue with its messages. `ifEmpty` and `ifUnused` restrict the deletion to an empty or unused queue.
+    /// Each is an option in the confirmation, and toggling it builds the mutation anew. Without either restriction, the
+    /// confirmation also offers to keep the messages in `copy`.
     package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", queue: id.name),
@@ -84,6 +86,7 @@ extension Mutation {
 }
 
 extension BlastRadius {
+    /// What a purge destroys: the ready messages, and possibly delayed messages and dead letters.
     static func purging(_ queue: QueueInfo) -> BlastRadius {
         BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
             let ready = queue.messagesReady.map { "\($0.grouped) ready will be deleted (\(age))." }
@@ -99,11 +102,13 @@ extension BlastRadius {
         }
     }
 
+    /// What deleting a queue destroys, with an undo that declares it again. `effects` holds the bindings and
+    /// auto-delete exchanges that are deleted with it.
     package static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
         let ready = queue.messagesReady
         let unacked = queue.messagesUnacknowledged
         return BlastRadius(
-            lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
+            lostMessages: both(ready, unacked).map { $0 &+ $1 &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
             allowsOptions: queue.type == nil || queue.type == .classic,
             undo: .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges), effects: effects

@@ -43,6 +43,7 @@ package struct QueueOutlook: Sendable {
     /// The sort key for the outlook. Full queues rank highest, then those that fill soonest, then those that take
     /// longest to drain.
     var urgency: Double? {
+        // A forecast is at most `horizon` seconds, so its multiples keep the three groups apart.
         if isFull { return 3 * Headroom.horizon }
         guard let seconds else { return nil }
         return isGrowing ? 2 * Headroom.horizon - seconds : seconds
@@ -54,7 +55,8 @@ extension QueueRow {
 
     package var outlookRole: ThemeRole { isProblem ? severity.role : .dim }
 
-    /// Returns a function that samples the ready messages of the last minute into a given number of values.
+    /// Returns the source of the queue's sparkline: a function that takes a number of values, and samples the ready
+    /// messages of the minute before `end` into that many.
     package func trend(endingAt end: Duration) -> (Int) -> [Double?] {
         { [points] in TimeSeries.buckets(points, time: \.time, value: \.ready, end: end, count: $0) }
     }

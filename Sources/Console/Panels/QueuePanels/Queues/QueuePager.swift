@@ -13,21 +13,28 @@ struct QueuePager: ListArranger {
     let sendsFilter = true
 
     func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
-        Self.fields.map { SortKey(id: $0.rawValue, title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
-            + QueueHistorySort.allCases.map {
-                SortKey(id: $0.rawValue, title: $0.title, column: QueueRows.historySorts.firstIndex(of: $0))
-            }
+        let brokerKeys = Self.fields.map { field in
+            SortKey(id: field.rawValue, title: field.words, column: QueueRows.sortFields.firstIndex(of: field))
+        }
+        let localKeys = QueueHistorySort.allCases.map { sort in
+            SortKey(id: sort.rawValue, title: sort.title, column: QueueRows.historySorts.firstIndex(of: sort))
+        }
+        return brokerKeys + localKeys
     }
 
+    /// The order that the user chose: one that the console applies itself, or else the one requested from the broker.
     func wantedOrder(_ state: any PanelContext) -> ListOrder? {
         localOrder(state.queues.order) ?? order(of: state.pageRequest)
     }
 
     /// Returns `order` if the console must sort by it, and nil if the broker does.
     private func localOrder(_ order: ListOrder?) -> ListOrder? {
-        order.flatMap { $0.key < Self.fields.count ? nil : $0 }
+        guard let order else { return nil }
+        let isSortedByBroker = order.key < Self.fields.count
+        return isSortedByBroker ? nil : order
     }
 
+    /// The request for the first page in a new order; nil if the console sorts by that key itself.
     func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? {
         guard localOrder(order) == nil else { return nil }
         var request = state.pageRequest
@@ -37,6 +44,8 @@ struct QueuePager: ListArranger {
         return request
     }
 
+    /// Sorts the rows if the console is responsible for `order`. Otherwise the broker has sorted them, and `order` is
+    /// set to the order in which they were requested.
     func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState) {
         guard let local = localOrder(order), let column = listing.sortKeys[local.key].column else {
             order = self.order(of: monitor.listedQueues)
@@ -58,6 +67,8 @@ struct QueuePager: ListArranger {
         return request
     }
 
+    /// The request for the page that is `step` pages from the loaded one. Nil if there is no such page, or while the
+    /// previously requested page has not arrived.
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest? {
         guard let page = state.monitor.queues.value else { return nil }
         // If the requested page no longer exists, the broker sends the first page or an empty one.
@@ -75,6 +86,8 @@ struct QueuePager: ListArranger {
         !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
     }
 
+    /// The totals over all pages, taken from the counts of all queues. Nil if those totals do not describe the list,
+    /// because they were computed for another filter or only queues with problems are shown.
     func totals(_ state: any PanelContext) -> String? {
         guard let counted = state.monitor.counted, counted.filter == state.list.filter, !state.list.problemsOnly else {
             return nil
@@ -82,22 +95,27 @@ struct QueuePager: ListArranger {
         return counted.totals
     }
 
+    /// Says how many queues on all pages match the filter `text`; nil until the monitor has applied that filter to the
+    /// counts of all queues.
     func matches(_ text: String, _ monitor: MonitorState) -> String? {
         guard monitor.counted?.filter == text, let scope = monitor.queues.value?.scope else { return nil }
         return "\(scope.filtered.grouped) of \(scope.total.grouped) match"
     }
 
+    /// The queues with this name in any vhost, on any page; nil unless the counts of all queues are loaded.
     func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? {
         guard let entries = monitor.counted?.counts.entries, !entries.isEmpty else { return nil }
         return entries.filter { $0.id.name.exact == name.exact }.map(\.id).sorted().map(ObjectRef.queue)
     }
 
+    /// The parts of the list's title: the count, warnings about the order, the filter, and the age of the figures.
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
         var parts = countParts(page, scope, state) + sortWarnings(page, scope, state)
         if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
         parts += filterParts(scope, state)
         parts += state.monitor.counted?.summary(state) ?? []
+        // The list is loading while the page on the screen answers an earlier request.
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
             parts.append(("loading …", .dim))
         }
@@ -120,6 +138,7 @@ struct QueuePager: ListArranger {
         ]
     }
 
+    /// Warnings for when the broker failed to sort, or the order holds only within the loaded page.
     private func sortWarnings(_ page: Page<QueueInfo>, _ scope: ListScope, _ state: any PanelContext) -> [(
         String, ThemeRole
     )] {
@@ -138,6 +157,7 @@ struct QueuePager: ListArranger {
         guard !list.filter.isEmpty else { return [] }
         let filter = Filter<QueueInfo>(unchecked: list.filter)
         var parts: [(String, ThemeRole)] = [(filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge)]
+        // The monitor filters the counts of all queues, but only once it has received the current filter.
         let filtersOnlyThisPage =
             if let counted = state.monitor.counted { counted.filter != list.filter } else { filtersLocally(state) }
         if filtersOnlyThisPage, !scope.isWhole {

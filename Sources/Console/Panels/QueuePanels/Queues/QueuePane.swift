@@ -46,8 +46,8 @@ package enum QueuePane: String, CaseIterable, Sendable {
         case .path:
             return pathLines(state)
         case .settings:
-            guard let rules = settingsLines(state) else { return [.row("not loaded yet", .dim, nil)] }
-            return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules
+            guard let settings = settingsLines(state) else { return [.row("not loaded yet", .dim, nil)] }
+            return settings.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : settings
         }
     }
 
@@ -59,7 +59,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
         }
         if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
         return LinkConsumers.lines(consumers, detail(state)?.links) {
-            table($0, width: state.panelSize.columns - 6)
+            consumerTable($0, width: state.panelSize.columns - 6)
         }
     }
 
@@ -76,7 +76,9 @@ package enum QueuePane: String, CaseIterable, Sendable {
             ]
         }
         let path = state[QueuesPanel.self].path
-        switch path?.queue == state.targetQueue ? path?.lines : nil {
+        // The stored path may still belong to the queue that was open before.
+        let answer = path?.queue == state.targetQueue ? path?.lines : nil
+        switch answer {
         case .success(let lines)?: return lines
         case .failure(let error)?: return [.row(error.message, .critical, nil)]
         case nil: return [.row("loading …", .dim, nil)]
@@ -97,9 +99,14 @@ package enum QueuePane: String, CaseIterable, Sendable {
         return detail
     }
 
-    private static func table(_ consumers: [ConsumerInfo], width room: Int) -> [ObjectDetail.Line] {
+    /// A heading and one line for each consumer, at most `room` columns wide. Each line links to the consumer's
+    /// channel.
+    private static func consumerTable(_ consumers: [ConsumerInfo], width room: Int) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
-        let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
+        let channelLinks = consumers.map { consumer in
+            consumer.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) }
+        }
+        let links: [ObjectDetail.Link?] = [nil] + channelLinks
         // Truncate the consumer tags on a narrow screen. Then pad the lines to equal length, so that an even narrower
         // box cuts them all at the same column.
         let lines = TextTable.lines(rows, figures: 1..<2).map { TextWidth.cutEnd($0, room) }
@@ -109,6 +116,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
         }
     }
 
+    /// A consumer's client, prefetch, ack mode, user and tag. A prefetch of 0 means no limit.
     private static func cells(_ consumer: ConsumerInfo) -> [String] {
         let channel = consumer.channelDetails
         let client = [
@@ -124,6 +132,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
 }
 
 extension PanelContext {
+    /// Whether a ``QueuePath`` can be read. That requires a live broker with at most ``QueuePath/maxQueues`` queues.
     var canReadPaths: Bool { !isReplay && (monitor.overview.value?.objectTotals.queues ?? 0) <= QueuePath.maxQueues }
 
     /// The pane of the open queue that receives key presses.

@@ -9,6 +9,7 @@ struct QueuePath: Sendable {
     /// The maximum number of queues on a broker for which paths are shown. Finding a path reads every queue and binding
     /// of the vhost, which costs too much on a larger broker.
     static let maxQueues = 2_000
+    /// How often the path of the open queue is read again.
     static let interval = Duration.seconds(60)
     fileprivate static let maxDepth = 4
     fileprivate static let maxBranches = 12
@@ -26,6 +27,9 @@ struct QueuePath: Sendable {
     /// The exchanges that lead to the queue, the nearest first.
     private(set) var sources: [String] = []
 
+    /// Builds the lines of the path of the queue `name`. First comes what leads to the queue ("←"): exchanges,
+    /// publishers and the dead letters of other queues. Then comes what leaves it ("→"): consumers, shovels, federation
+    /// links and its own dead letters.
     init(
         of name: String, in topology: VhostTopology, publishers: [ExactName: [ChannelDetails]] = [:],
         consumers: [ConsumerInfo] = [], forwarders: Forwarders = Forwarders()
@@ -35,16 +39,16 @@ struct QueuePath: Sendable {
         self.forwarders = forwarders
         addSources(of: name, isQueue: true, depth: 0, ancestors: [])
         for source in topology.deadLetterSources(of: name).prefix(Self.maxBranches) {
-            add("← dead letters of \(source)\(delayText(in: source))", opens: source, isQueue: true)
+            addLine("← dead letters of \(source)\(ttlSuffix(in: source))", opens: source, isQueue: true)
         }
         if lines.isEmpty { lines = [.row("← only the default exchange, by the queue's name", .dim, nil)] }
         if !sources.isEmpty, publishers.values.allSatisfy(\.isEmpty) {
             lines.append(
                 .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
         }
-        add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
+        addClients("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
         addForwarders(consuming: name)
-        addFailures(of: name, depth: 0, ancestors: [name])
+        addDeadLetterRoutes(of: name, depth: 0, ancestors: [name])
         if let gap = forwarders.gap {
             lines.append(
                 .row("  Shovels and federation links may be missing: \(gap).", .dim, nil))
@@ -54,11 +58,12 @@ struct QueuePath: Sendable {
     private mutating func addForwarders(consuming name: String) {
         let consumingForwarders = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
         for forwarder in consumingForwarders.prefix(Self.maxBranches) {
-            add("→", forwarder, "to", forwarder.destination, depth: 0)
+            addForwarder("→", forwarder, "to", forwarder.destination, depth: 0)
         }
     }
 
-    private mutating func add(
+    /// Adds a line, indented by `depth`, that links to the queue or exchange `name`.
+    private mutating func addLine(
         _ text: String, depth: Int = 0, _ role: ThemeRole = .text, opens name: String, isQueue: Bool
     ) {
         let id = ObjectID(vhost: topology.vhost, name: name)
@@ -68,7 +73,9 @@ struct QueuePath: Sendable {
                 ObjectDetail.Link(opens: isQueue ? .queue(id) : .exchange(id))))
     }
 
-    private mutating func add(
+    /// Adds a line such as "→ shovel backup, to …". `end` is the forwarder's other end, and `direction` is the word
+    /// before it. The line links to that end if it is on this broker.
+    private mutating func addForwarder(
         _ arrow: String, _ forwarder: Forwarder, _ direction: String, _ end: Forwarder.End?, depth: Int
     ) {
         let name = (forwarder.kind == .shovel ? "shovel " : "federation upstream ") + forwarder.id.name
@@ -81,11 +88,13 @@ struct QueuePath: Sendable {
         lines.append(.row(String(repeating: "  ", count: depth) + text, state.isEmpty ? .text : .warning, link))
     }
 
-    private func delayText(in queue: String) -> String {
+    /// How long messages wait in a queue until they expire, such as ", after 30s"; empty if it has no message TTL.
+    private func ttlSuffix(in queue: String) -> String {
         topology.rules(of: queue)?.messageTTL.map { ", after \(Figures.wholeAge(.milliseconds($0)))" } ?? ""
     }
 
-    private mutating func add(_ label: String, _ channels: [ChannelDetails], depth: Int) {
+    /// Adds a line for the client of each channel, up to ``maxBranches``, and then one that counts the rest.
+    private mutating func addClients(_ label: String, _ channels: [ChannelDetails], depth: Int) {
         let indent = String(repeating: "    ", count: depth)
         for channel in channels.prefix(Self.maxBranches) {
             let client = [channel.clientTitle, channel.user.map { "as \($0)" }].compactMap { $0 }.joined(separator: " ")
@@ -97,16 +106,19 @@ struct QueuePath: Sendable {
         }
     }
 
+    /// Adds the exchanges that are bound to the queue or exchange `name`, and recursively whatever leads to those.
+    /// `ancestors` holds the exchanges on the current branch, so that a cycle of bindings is not followed.
     private mutating func addSources(of name: String, isQueue: Bool, depth: Int, ancestors: [String]) {
         addForwarders(publishingTo: name, isQueue: isQueue, depth: depth)
         let bindings = topology.bindings(to: name, isQueue: isQueue)
         for binding in bindings.prefix(Self.branchLimit(atDepth: depth)) where !ancestors.contains(binding.source) {
-            add(
+            addLine(
                 "← exchange \(binding.source)  \(binding.condition)", depth: depth, opens: binding.source,
                 isQueue: false)
+            // An exchange may appear on several branches, but its publishers are listed only once.
             if !sources.contains(name: binding.source) {
                 sources.append(binding.source)
-                add("← publisher", publishers[binding.source.exact] ?? [], depth: depth + 1)
+                addClients("← publisher", publishers[binding.source.exact] ?? [], depth: depth + 1)
             }
             if depth < Self.maxDepth {
                 addSources(
@@ -125,11 +137,13 @@ struct QueuePath: Sendable {
             $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
         }
         for forwarder in publishingForwarders.prefix(Self.maxBranches) {
-            add("←", forwarder, "from", forwarder.source, depth: depth)
+            addForwarder("←", forwarder, "from", forwarder.source, depth: depth)
         }
     }
 
-    private mutating func addFailures(of name: String, depth: Int, ancestors: [String]) {
+    /// Adds the queues that receive the dead letters of the queue `name`, and recursively those that receive theirs.
+    /// `ancestors` holds the queues on the current branch, so that a retry cycle is shown only once.
+    private mutating func addDeadLetterRoutes(of name: String, depth: Int, ancestors: [String]) {
         guard let (exchange, routes) = topology.deadLetterRoutes(of: name) else {
             if depth == 0 {
                 lines.append(.row("→ no dead-letter exchange: rejected and expired messages are dropped", .dim, nil))
@@ -140,22 +154,23 @@ struct QueuePath: Sendable {
         let through = exchange.isEmpty ? "" : " through \(exchange)"
         if targets.isEmpty {
             let isKnown = routes.allSatisfy(\.isComplete)
-            add(
+            addLine(
                 "→ dead letters\(through) " + (isKnown ? "reach no queue and are dropped" : "take an unknown route"),
                 depth: depth, isKnown ? .warning : .dim, opens: exchange, isQueue: false)
         }
         for target in targets.prefix(Self.branchLimit(atDepth: depth)) {
             let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
-            add(
-                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delayText(in: name) : "")", depth: depth,
+            addLine(
+                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? ttlSuffix(in: name) : "")", depth: depth,
                 opens: target, isQueue: true)
             if depth < Self.maxDepth, !ancestors.contains(target) {
-                addFailures(of: target, depth: depth + 1, ancestors: ancestors + [target])
+                addDeadLetterRoutes(of: target, depth: depth + 1, ancestors: ancestors + [target])
             }
         }
     }
 }
 
+/// Reads a queue's ``QueuePath`` from the broker, and stores its lines in the Queues panel.
 struct ReadPath: PanelRequest {
     let queue: QueueID
     let consumers: [ConsumerInfo]
@@ -163,6 +178,7 @@ struct ReadPath: PanelRequest {
     private func read(_ endpoint: any Inspecting) async throws(EndpointError) -> QueuePath {
         let topology = try await VhostTopology.read(queue.vhost, at: endpoint)
         var publishers: [ExactName: [ChannelDetails]] = [:]
+        // Build the path once without publishers, to learn which exchanges to request them for.
         for name in QueuePath(of: queue.name, in: topology).sources.prefix(QueuePath.maxBranches) {
             publishers[name.exact] = try await (endpoint as? any PublisherListing)?.publishers(
                 to: ObjectID(vhost: queue.vhost, name: name))
@@ -178,6 +194,7 @@ struct ReadPath: PanelRequest {
             do throws(EndpointError) { result = .success(try await read(context.endpoint).lines) } catch {
                 result = .failure(error)
             }
+            // Drop the answer if another queue's path has been requested meanwhile.
             context.post([QueuesPanel.change { if $0.path?.queue == queue { $0.path?.lines = result } }])
         }
     }

@@ -15,7 +15,9 @@ package final class QueueRow: Sendable {
     package let unackedLimit: UnackedLimit?
     /// Its problems that are not muted, with causes before their effects.
     package let problems: [Problem]
+    /// What the diagnosis takes the queue to be for, such as work or dead letters.
     package let purpose: QueueRole
+    /// The traffic that the broker's counters miss; nil if none is known.
     package let uncounted: UncountedTraffic?
     /// The history of the queue's figures.
     package let points: Ring<QueuePoint>
@@ -55,7 +57,7 @@ package final class QueueRow: Sendable {
     /// Whether its consumers hold messages that they should have acknowledged.
     package var isStalled: Bool { hasProblem(.stuckConsumer, .consumerTimeout, .hoardingConsumer, .unackedGrowth) }
     package var lacksConsumer: Bool { hasProblem(.noConsumer) }
-    /// Whether messages that should be ready are dropped or refused.
+    /// Whether the queue loses or refuses messages, because it is full or they expire.
     package var overflows: Bool { hasProblem(.queueFull, .messagesExpire) }
 
     private func hasProblem(_ kinds: Problem.Kind...) -> Bool {
@@ -65,10 +67,13 @@ package final class QueueRow: Sendable {
     /// The messages that come in and go out per second; nil if they are not known, or not counted.
     package var inRate: Double? { rate(queue.rate(\.publish), adding: uncounted?.incoming) }
     package var outRate: Double? { rate(queue.rate(\.deliverGet), adding: uncounted?.outgoing) }
+    /// The acks per second. Acks of uncounted deliveries cannot be measured, so they count as an unknown rate.
     var ackRate: Double? { rate(queue.rate(\.ack), adding: uncounted?.outgoing.map { _ in .unknown }) }
 
-    private func rate(_ counted: Double?, adding other: UncountedTraffic.Rate?) -> Double? {
-        switch other {
+    /// Adds the traffic that the broker does not count to the rate that it reports. If that traffic is unknown, a
+    /// reported 0 becomes nil, because the queue may not be idle.
+    private func rate(_ counted: Double?, adding uncountedRate: UncountedTraffic.Rate?) -> Double? {
+        switch uncountedRate {
         case nil: counted
         case .measured(let rate)?: (counted ?? 0) + rate
         case .unknown?: counted == 0 ? nil : counted
@@ -130,12 +135,13 @@ package enum UnackedLimit: Hashable, Sendable {
         var sum = 0
         // Skip auto-ack consumers, and those that wait behind a single active consumer: they hold no deliveries.
         for consumer in consumers where consumer.ackRequired != false && consumer.active != false {
+            // An AMQP 1.0 link has credit instead of a prefetch, so the sum is unknown.
             guard let prefetch = consumer.prefetchCount, !consumer.isLink else { return nil }
             if prefetch == 0 {
                 self = .unlimited
                 return
             }
-            sum = sum.addingReportingOverflow(prefetch).partialValue
+            sum &+= prefetch
         }
         self = .messages(sum)
     }
@@ -151,7 +157,8 @@ extension QueueInfo {
     /// A stream's message count as text. RabbitMQ also counts each stored offset as a message, so its count is only an
     /// upper bound. RabbitMQ is recognised by the stream having members.
     func streamCount(_ count: Int) -> String {
-        (self.members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
+        let isUpperBound = self.members != nil && count != 0
+        return (isUpperBound ? "up to " : "") + Figures.messages(count)
     }
 
     /// The rate of a counter. RabbitMQ leaves out the counters of events that never happened, so a missing counter is

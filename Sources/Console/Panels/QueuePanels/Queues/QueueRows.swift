@@ -17,18 +17,21 @@ private struct QueueColumn {
     /// The column as the list shows it: `plain`, plus the warning marks and colours for the queue's problems.
     let shown: Column<QueueRow>
 
+    /// A column that needs only what the broker reports. `decorate` adds what the list shows beyond that, such as
+    /// warning marks.
     init(
         _ plain: Column<QueueInfo>, by sortField: QueueSortField? = nil,
-        _ adding: (Column<QueueRow>) -> Column<QueueRow> = { $0 }
+        _ decorate: (Column<QueueRow>) -> Column<QueueRow> = { $0 }
     ) {
         self.plain = plain
         self.sortField = sortField
         historySort = nil
-        shown = adding(plain.reading { $0.queue })
+        shown = decorate(plain.reading { $0.queue })
     }
 
     /// A column that needs the queue's history, so that neither the broker nor the monitor can sort or filter by it.
     init(ofRow shown: Column<QueueRow>, by historySort: QueueHistorySort? = nil) {
+        // A hidden placeholder that has no value.
         plain = .searched { _ in nil }
         sortField = nil
         self.historySort = historySort
@@ -46,6 +49,7 @@ enum QueueRows {
             .name("NAME", 10, "the queue's name") { $0.name }
                 .field("name", "the queue's full name").searched.wider((70, 16)).keptWhole, by: .name),
         .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
+        // The listing adds its own searched vhost column to the rows, so only the plain form searches the vhost.
         .init(.searched { $0.vhost }) { _ in .searched { _ in nil } },
         .init(
             .text("TYPE", 8, 7, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
@@ -88,7 +92,8 @@ enum QueueRows {
             ) { $0.messagesUnacknowledged }.field("unacked", "deliveries not acknowledged").dimmedIfZero,
             by: .messagesUnacknowledged
         ) {
-            $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
+            $0.written { fittedToUnackedColumn($0.unackedText + ($0.isStalled ? "!" : "")) }
+                .styled(.warning, if: \.isStalled)
         },
         .init(
             .number("IN/s", 5, 1, "messages published into it per second; – if not reported") {
@@ -165,10 +170,13 @@ enum QueueRows {
     /// The key by which the console sorts each column that is shown.
     static let historySorts = all.filter(\.shown.isShown).map(\.historySort)
 
+    /// Builds the rows of the queues. In the Queues panel, retry and dead-letter queues are folded if the user has
+    /// asked for that.
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
         let selectedID = state.monitor.queue.value?.id
         let consumers = state.monitor.queue.value?.consumerDetails
         let context = QueueContext(state)
+        // The vhost is also shown whenever the queues belong to more than one.
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
         let rows = queues.map { queue in
             var queue = queue
@@ -189,7 +197,7 @@ enum QueueRows {
 
     /// Shortens a text of the form "count/limit" to the count alone if it is too wide for the UNACK column. A trailing
     /// "!" is kept.
-    private static func fitted(_ text: String) -> String {
+    private static func fittedToUnackedColumn(_ text: String) -> String {
         guard text.utf8.count > unackedWidth, TextWidth.of(text) > unackedWidth, let slash = text.firstIndex(of: "/")
         else { return text }
         return String(text[..<slash]) + (text.hasSuffix("!") ? "!" : "")
@@ -201,6 +209,7 @@ enum QueueRows {
         ("+", "arguments", { $0.arguments.keys.contains { $0 != "x-queue-type" } }),
     ]
 
+    /// The letters of the FEAT column, such as "D+"; nil if the queue has none of the features.
     private static func features(_ queue: QueueInfo) -> String? {
         var letters = ""
         for flag in flags where flag.isSet(queue) { letters += flag.letter }
@@ -211,10 +220,12 @@ enum QueueRows {
 
     /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
     static func totals(_ rows: [ObjectRow]) -> String {
-        let queues = rows.compactMap(\.queueRow).flatMap { [$0] + ($0.family?.members ?? []) }.map(\.queue)
+        let rowsIncludingFolded = rows.compactMap(\.queueRow).flatMap { [$0] + ($0.family?.members ?? []) }
+        let queues = rowsIncludingFolded.map(\.queue)
         func sum(_ figure: (QueueInfo) -> Int?) -> Int? {
             let figures = queues.compactMap(figure)
-            return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
+            let isUnreported = figures.isEmpty && !rows.isEmpty
+            return isUnreported ? nil : figures.reduce(0, &+)
         }
         let ready = sum { $0.messagesReady }
         let unacked = sum { $0.messagesUnacknowledged }
@@ -233,9 +244,11 @@ enum QueueRows {
 
     /// The queues with exact figures, and with their arguments.
     static func export(_ rows: [ObjectRow]) -> TableExport {
-        let columns = exported.compactMap { head, name in plainColumns.first { $0.field?.name == name }?.titled(head) }
-        let arguments = Column<QueueInfo>.text("arguments", 0, 0, "the arguments of its declaration") {
-            $0.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+        let columns = exported.compactMap { heading, fieldName in
+            plainColumns.first { $0.field?.name == fieldName }?.titled(heading)
+        }
+        let arguments = Column<QueueInfo>.text("arguments", 0, 0, "the arguments of its declaration") { queue in
+            queue.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
         }
         return TableExport(name: "queues", columns: columns + [arguments], items: rows.compactMap(\.queue))
     }

@@ -58,9 +58,11 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         return Preview(detail: detail, charts: charts(ref, state.monitor))
     }
 
+    /// The extra data that a queue's detail needs. It includes the members' Raft state for a quorum queue, if the
+    /// broker has the API for replicas, and the AMQP 1.0 links if the queue has any.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
-        let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == .quorum
-        return LinkConsumers.request(hasMembers ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
+        let readsReplicas = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == .quorum
+        return LinkConsumers.request(readsReplicas ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
     }
 
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
@@ -74,11 +76,11 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     }
 
     /// Requests the selected queue individually once the selection stops moving, because the list of queues does not
-    /// include consumers.
+    /// include consumers. If there is no new queue to request, it keeps the path of the open queue up to date.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let wantedQueue = state.queueToRead
-        let isResting = wantedQueue == nil || state.isSelectionResting
-        guard wantedQueue != requestedQueue, isResting else { return readPath(state) }
+        let canRequestNow = wantedQueue == nil || state.isSelectionResting
+        guard wantedQueue != requestedQueue, canRequestNow else { return readPath(state) }
         requestedQueue = wantedQueue
         return [.monitor(.select(wantedQueue))]
     }
@@ -95,6 +97,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         return [.request(ReadPath(queue: id, consumers: state.monitor.queue.value?.consumerDetails ?? []))]
     }
 
+    /// The progress line of the running move. The move continues if the user switches to another broker.
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let move = state[Self.self].move else { return nil }
         return Activity(
@@ -104,6 +107,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     }
 }
 
+/// The description of the selected queue. A note on missing Prometheus counts replaces its second sentence.
 private func queueWords(_ state: any PanelContext) -> RowDescription? {
     var words = state.targetWords
     if let missingCountsNote = state.monitor.counted?.missingCountsNote { words?.more = missingCountsNote }

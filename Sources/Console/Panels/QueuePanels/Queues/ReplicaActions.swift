@@ -155,7 +155,8 @@ extension Mutation {
 }
 
 extension PanelContext {
-    /// Opens a form with a choice of nodes.
+    /// Opens a form with a choice of nodes, or refuses if there are none. `make` builds the mutation for the chosen
+    /// node.
     fileprivate func chooseNode(
         among nodes: [String], _ title: String, verb: String, warning: String?,
         make: @escaping @Sendable (String) -> Mutation

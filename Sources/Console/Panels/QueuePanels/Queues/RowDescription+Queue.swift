@@ -17,6 +17,7 @@ extension RowDescription {
         let lags = MemberLag.all(replicas)
         let lagSentence = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
         let mainSentence = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
+        // Only the first of these that applies is shown, so they are listed by importance.
         let extraSentences = [
             row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lagSentence,
             row.problems.first?.cause.outlook, Self.uncountedTrafficNote(row),
@@ -49,16 +50,16 @@ extension RowDescription {
         case .session:
             let expiryNote =
                 rules.expires.map { " Its session ends after \(Figures.age(.milliseconds($0))) offline." } ?? ""
-            return
-                "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(Figures.messages(queue.messagesReady ?? 0)).\(expiryNote)"
+            let messages = Figures.messages(queue.messagesReady ?? 0)
+            return "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(messages).\(expiryNote)"
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."
         case .work, .deadLetters:
-            return queue.messagesDelayed.flatMap {
-                $0 > 0 ? "\(Figures.messages($0)) delayed for a retry; no consumer gets them until they are due." : nil
-            }
+            guard let delayedCount = queue.messagesDelayed, delayedCount > 0 else { return nil }
+            return "\(Figures.messages(delayedCount)) delayed for a retry; no consumer gets them until they are due."
         }
     }
 
+    /// Says which of the queue's rates miss traffic that the broker does not count; nil if neither does.
     private static func uncountedTrafficNote(_ row: QueueRow) -> String? {
         let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
         let directions = rates.filter { $0.rate == .unknown }.map(\.name)
@@ -67,7 +68,8 @@ extension RowDescription {
             ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
         guard !directions.isEmpty else { return nil }
         let names = directions.joined(separator: " and ")
-        return "The \(names) rate\(directions.count == 1 ? " does" : "s do") not include \(uncountedTraffic)."
+        let subjectAndVerb = directions.count == 1 ? "rate does" : "rates do"
+        return "The \(names) \(subjectAndVerb) not include \(uncountedTraffic)."
     }
 
     /// The minimum rate, in messages per second, at which a backlog is described as growing or draining.
@@ -81,6 +83,7 @@ extension RowDescription {
             + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }
 
+    /// Describes a queue by its messages and consumers, as the text that follows its name.
     private static func figures(_ row: QueueRow) -> String {
         let queue = row.queue
         if queue.type == .mqttQoS0 {

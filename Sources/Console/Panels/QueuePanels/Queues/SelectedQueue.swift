@@ -11,8 +11,8 @@ extension PanelContext {
     /// The latest data on the open or selected queue. It comes from the list, or from the request for that single queue
     /// if that is newer or the queue is not listed.
     var knownQueue: QueueInfo? {
-        guard let id = targetQueue, var queue = readQueue(id) else { return nil }
-        queue.follow(replicas(of: id))
+        guard let id = targetQueue, var queue = latestInfo(of: id) else { return nil }
+        queue.updateMembers(from: replicas(of: id))
         return queue
     }
 
@@ -31,14 +31,17 @@ extension PanelContext {
     /// consumers.
     var queueToRead: QueueID? { targetQueue ?? targetStream }
 
-    /// The rows of the Queues panel that are on the screen.
+    /// The queues that the Queues panel shows: the open queue, or else the visible rows.
     package var queuesOnScreen: [QueueID] {
         guard panel == .queues else { return [] }
         let height = listLayout.rowCount
-        return list.opened.map { [$0.id] } ?? list.rows.dropFirst(list.top(height: height)).prefix(height).map(\.ref.id)
+        if let openQueue = list.opened { return [openQueue.id] }
+        return list.rows.dropFirst(list.top(height: height)).prefix(height).map(\.ref.id)
     }
 
-    private func readQueue(_ id: QueueID) -> QueueInfo? {
+    /// Returns the newer of the queue's row in the list and the response for that single queue. The response also wins
+    /// if the row is missing or has only message counts.
+    private func latestInfo(of id: QueueID) -> QueueInfo? {
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else {
             // The overview also shows queues that the list has filtered out, or has on another page.
@@ -57,7 +60,7 @@ extension PanelContext {
 
 extension QueueInfo {
     /// Updates the members from their own reports, because RabbitMQ (4.3.6) still reports a leader that was removed.
-    fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
+    fileprivate mutating func updateMembers(from replicas: [ReplicaStatus]) {
         guard !replicas.isEmpty else { return }
         self.members = replicas.map(\.node)
         self.online = self.online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
@@ -72,6 +75,7 @@ extension PanelContext {
         guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
         let loadedByID = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
         let troubledEntries = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
+        // A queue that has not been read in full is built from its counts.
         return counted.counts.entries.isEmpty
             ? nil : Page(whole: troubledEntries.map { loadedByID[$0.id] ?? QueueInfo($0) })
     }

@@ -67,6 +67,8 @@ struct SettingsInForce {
         queue.arguments.count + (queue.effectivePolicyDefinition?.count ?? 0)
     }
 
+    /// An entry for each of the queue's arguments. A known setting without the "x-" prefix is flagged, because it has
+    /// no effect under that name.
     private static func arguments(of queue: QueueInfo) -> [Entry] {
         queue.arguments.sorted { $0.key < $1.key }.map { name, value in
             var entry = Entry(name: name, value: value, origin: "argument")
@@ -84,6 +86,8 @@ struct SettingsInForce {
         [QueueType.classic, .quorum, .stream].contains { PolicyTable.rabbitMQ4.type($0, lacks: name) }
     }
 
+    /// An entry for each setting that the policies give the queue. Its origin is the policy that has this value, or the
+    /// names of all the queue's policies if neither is known to have it.
     private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
         let regularPolicy = policies.first { !$0.isOperator && $0.applies(to: queue) }
         let operatorPolicy = policies.first { $0.isOperator && $0.applies(to: queue) }
@@ -109,7 +113,7 @@ struct SettingsInForce {
         of setting: String, _ value: JSONValue, from source: QueueRules.Source, _ queue: QueueInfo
     ) -> String? {
         let rules = QueueRules(queue)
-        // A queue without a type belongs to LavinMQ, which has other rules.
+        // The table of unsupported settings is RabbitMQ's, so skip it for LavinMQ, whose queues have no type.
         if let type = queue.type, PolicyTable.rabbitMQ4.type(type, lacks: setting) {
             return "a \(type) queue ignores it"
         }
@@ -118,13 +122,15 @@ struct SettingsInForce {
         }
         switch setting {
         case "alternate-exchange": return "it only applies to exchanges"
+        // At-least-once dead-lettering needs an overflow setting even without a length limit.
         case "overflow" where !rules.limitsLength && !rules.wantsAtLeastOnce: return "the queue has no length limit"
         case "overflow" where value == "reject-publish-dlx" && !rules.refusesWhenFull:
             return "a quorum queue drops its oldest messages instead"
         case "dead-letter-routing-key", "dead-letter-strategy":
             if rules.deadLetterExchange == nil { return "the queue has no dead-letter exchange" }
-            let isVoid = setting == "dead-letter-strategy" && rules.wantsAtLeastOnce && !rules.refusesWhenFull
-            return isVoid ? "it requires overflow=reject-publish" : nil
+            let lacksRejectPublish =
+                setting == "dead-letter-strategy" && rules.wantsAtLeastOnce && !rules.refusesWhenFull
+            return lacksRejectPublish ? "it requires overflow=reject-publish" : nil
         default: return nil
         }
     }

@@ -7,13 +7,14 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension ObjectDetail {
-    /// The details of a stream. `consumers` is nil until the stream's queue has been requested individually, because
-    /// the list does not include them.
+    /// The details of a stream. `first` is the lookup of its first offset, if one was started. `consumers` is nil until
+    /// the stream's queue has been requested individually, because the list does not include them.
     init(_ stream: StreamInfo, first: FirstOffset?, consumers: [ConsumerInfo]?, _ state: any PanelContext) {
         self.init()
         needsWholeWidth = true
         let queue = stream.queue
         head("STREAM")
+        // RabbitMQ, whose streams have members, counts each stored offset as a message.
         let note = queue.members == nil ? "" : "  (with stored offsets)"
         add("messages", queue.messages.map { $0.grouped + note })
         addOffsets(stream, first, state)
@@ -24,7 +25,7 @@ extension ObjectDetail {
         // they are not listed twice.
         addReaders(
             stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
-        if let publishers = stream.publishers { add(publishers) }
+        if let publishers = stream.publishers { addPublishers(publishers) }
         if stream.readers == nil, state.monitor.capabilities?.product == .rabbitMQ {
             lines.append(.row("Reader offsets require the rabbitmq_stream_management plugin.", .dim, nil))
         }
@@ -42,6 +43,7 @@ extension ObjectDetail {
         }
     }
 
+    /// Adds the first offset, or the state of its lookup `first`, and then an estimate of the last offset.
     private mutating func addOffsets(_ stream: StreamInfo, _ first: FirstOffset?, _ state: any PanelContext) {
         var offset: Int?
         switch first?.answer {
@@ -50,17 +52,19 @@ extension ObjectDetail {
             add("first offset", "\(firstOffset)  (read \(Figures.age(state.now - readAt)) ago)")
         case (.success(nil), _)?: add("first offset", "the stream sent no message", .warning)
         case (.failure(let error), _)?: add("first offset", error.message, .warning)
-        case nil where stream.queue.messages ?? 0 == 0: add("first offset", String?.none)
+        case nil where (stream.queue.messages ?? 0) == 0: add("first offset", String?.none)
         case nil: add("first offset", first == nil ? "\(state.keyName(of: .open)) reads it" : "reading …", .dim)
         }
         add("last committed offset", stream.lastOffset(first: offset))
     }
 
+    /// Adds the table of readers: those of the stream protocol with their offsets, and then the `others`, for which the
+    /// broker reports none. `others` is nil while they are loading.
     private mutating func addReaders(_ readers: [StreamReader]?, others: [ConsumerInfo]?) {
         head("READERS")
         func row(_ name: String, _ offset: Int?, _ lag: Int?, _ note: String, _ client: ChannelDetails?) -> Line {
             let figures = [offset.map { "\($0)" }, lag.map(\.grouped)]
-            let text = Self.columns(name, figures.map { $0 ?? Figures.notProvided }, note)
+            let text = Self.tableLine(name, figures.map { $0 ?? Figures.notProvided }, note)
             let connection = client?.connectionName ?? client?.name
             return .row(text, .text, connection.map { Link(opens: .connection($0)) })
         }
@@ -77,21 +81,21 @@ extension ObjectDetail {
                 $0.channelDetails)
         }
         let rows = readerRows + consumerRows
-        let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
+        let heads = Self.tableLine("NAME", ["OFFSET", "LAG"], "CLIENT")
         let placeholder = others == nil ? "Loading …" : "none"
         lines += [.row(rows.isEmpty ? placeholder : heads, .dim, nil)] + rows
     }
 
-    private mutating func add(_ publishers: [StreamPublisher]) {
+    private mutating func addPublishers(_ publishers: [StreamPublisher]) {
         head("PUBLISHERS over the stream protocol")
         lines.append(
-            .row(publishers.isEmpty ? "none" : Self.columns("NAME", ["SENT", "CONFIRMED"], "CLIENT"), .dim, nil))
+            .row(publishers.isEmpty ? "none" : Self.tableLine("NAME", ["SENT", "CONFIRMED"], "CLIENT"), .dim, nil))
         for publisher in publishers {
             let figures = [publisher.published, publisher.confirmed].map {
                 $0.map(\.grouped) ?? Figures.notProvided
             }
             let refusedNote = publisher.errored.flatMap { $0 > 0 ? ", \($0.grouped) refused" : nil }
-            let text = Self.columns(
+            let text = Self.tableLine(
                 publisher.reference ?? "(no name)", figures, Self.title(publisher.connection) + (refusedNote ?? ""))
             let link = publisher.connection?.name.map { Link(opens: .connection($0)) }
             lines.append(.row(text, refusedNote == nil ? .text : .warning, link))
@@ -100,14 +104,15 @@ extension ObjectDetail {
 
     private static func title(_ client: ChannelDetails?) -> String { client?.clientTitle ?? Figures.notProvided }
 
-    private static func columns(_ name: String, _ figures: [String], _ note: String) -> String {
+    /// Lays out one line of a table: a name, right-aligned figures and a note.
+    private static func tableLine(_ name: String, _ figures: [String], _ note: String) -> String {
         let cells = figures.map { TextWidth.padLeft($0, max(11, $0.count)) }
         return ([TextWidth.padRight(name, 18)] + cells).joined(separator: " ") + "  " + note
     }
 }
 
 extension StreamReader {
-    /// Why the reader gets no messages, to append to its client; empty if it can get some.
+    /// Why the reader gets no messages, as a suffix for the name of its client; empty if nothing holds it back.
     fileprivate var waitingNote: String {
         if active == false { return ", waits for its turn" }
         return credits == 0 ? ", no credit" : ""

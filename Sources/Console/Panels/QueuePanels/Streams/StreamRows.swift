@@ -35,24 +35,24 @@ enum StreamRows {
     ]
 
     static func row(_ stream: StreamInfo, showsVhost: Bool) -> Row<StreamInfo> {
-        let (words, role) = words(stream)
+        let (words, role) = description(of: stream)
         return Row(.stream(stream.queue.id), stream, showsVhost: showsVhost, words: words, role: role)
     }
 
-    private static func words(_ stream: StreamInfo) -> (String, ThemeRole) {
+    /// The sentence under the list, and its colour. It reports members that are down, or else the slowest reader's lag,
+    /// or else the number of messages.
+    private static func description(of stream: StreamInfo) -> (String, ThemeRole) {
         let name = stream.queue.name
         guard stream.downMembers.isEmpty else {
             return ("\(name): no member runs on \(stream.downMembers.joined(separator: ", ")).", .warning)
         }
         let growth = stream.retention == nil ? " Without an age or size limit it grows until the disk is full." : ""
-        guard let slowestReader = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowestReader.lag,
-            lag > 0
-        else {
-            return (
-                "\(name) keeps \(stream.queue.messages.map(stream.queue.streamCount) ?? "its messages").\(growth)", .dim
-            )
+        let slowestReader = stream.readers?.max { ($0.lag ?? 0) < ($1.lag ?? 0) }
+        if let slowestReader, let lag = slowestReader.lag, lag > 0 {
+            return ("\(name): the reader \(slowestReader.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
         }
-        return ("\(name): the reader \(slowestReader.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
+        let messages = stream.queue.messages.map(stream.queue.streamCount) ?? "its messages"
+        return ("\(name) keeps \(messages).\(growth)", .dim)
     }
 }
 
@@ -64,12 +64,13 @@ extension StreamInfo {
 
     /// The retention limits from the arguments and the policy, such as "7D, 20G"; nil if there are none.
     var retention: String? {
-        let limits = ["max-age", "max-length-bytes", "max-length"].flatMap { name in
-            // Skip `max-length` on RabbitMQ, whose streams ignore it. They are recognised by having members, which
-            // LavinMQ's streams lack.
-            guard name != "max-length" || queue.members == nil else { return [String]() }
-            return [queue.arguments["x-\(name)"], queue.effectivePolicyDefinition?[name]].compactMap { value in
-                value.map { name == "max-length-bytes" ? Figures.bytes($0.integerValue) : "\($0)" }
+        var names = ["max-age", "max-length-bytes"]
+        // RabbitMQ's streams ignore `max-length`. They are recognised by having members, which LavinMQ's streams lack.
+        if queue.members == nil { names.append("max-length") }
+        var limits: [String] = []
+        for name in names {
+            for case let value? in [queue.arguments["x-\(name)"], queue.effectivePolicyDefinition?[name]] {
+                limits.append(name == "max-length-bytes" ? Figures.bytes(value.integerValue) : "\(value)")
             }
         }
         return limits.isEmpty ? nil : limits.joined(separator: ", ")

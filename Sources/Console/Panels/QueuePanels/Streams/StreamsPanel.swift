@@ -28,6 +28,7 @@ package struct StreamsPanel: ListPanel, BackgroundPanel {
         guard let stream = state.monitor.stream(ref.id) else { return nil }
         let selectedQueue = state.monitor.queue.value
         let first = state[Self.self].firstOffset
+        // The first offset and the selected queue may still belong to the stream that was open before.
         return ObjectDetail(
             stream, first: first?.stream == ref.id ? first : nil,
             consumers: selectedQueue?.id == ref.id ? selectedQueue?.consumerDetails : nil, state)
@@ -35,10 +36,12 @@ package struct StreamsPanel: ListPanel, BackgroundPanel {
 
     /// Requests a stream's first offset from time to time while its detail view is open, unless the stream is empty.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        guard state.list.opened != nil, let id = state.targetStream, state.monitor.stream(id)?.queue.messages ?? 0 > 0
-        else { return [] }
+        guard state.list.opened != nil, let id = state.targetStream else { return [] }
+        let messageCount = state.monitor.stream(id)?.queue.messages ?? 0
+        guard messageCount > 0 else { return [] }
         if let previousLookup = firstOffset, previousLookup.stream == id {
             guard let dueAt = previousLookup.dueAt, dueAt <= state.now, !state.monitor.isPaused else { return [] }
+            // A nil due time marks the read as in progress.
             firstOffset?.dueAt = nil
         } else {
             firstOffset = FirstOffset(id)

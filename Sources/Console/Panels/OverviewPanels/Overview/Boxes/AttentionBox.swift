@@ -17,41 +17,47 @@ struct AttentionBox: BoxView {
     /// An audit that is older than this is shown with its age.
     private static let oldAudit = Duration.seconds(90)
     /// The minimum width for a problem's summary beside its name. With less room, each problem gets two lines.
-    private static let wordsWidth = 54
+    private static let minSummaryWidth = 54
     /// The minimum width at which a summary on a line of its own is indented.
     private static let widthForIndent = 100
 
     private let state: any PanelContext
+    /// The root causes, each with its effects.
     private let lines: [Verdict.Line]
     /// The lines above the problems that explain why the figures are old.
-    private let trouble: [String]
+    private let endpointErrorLines: [String]
     /// The number of lines for each problem, 1 or 2, not counting the line of its effects.
-    private let height: Int
+    private let problemHeight: Int
 
+    /// Collects the problems, and decides whether each gets one line or two.
     init(_ state: any PanelContext) {
         let width = state.panelSize.columns - 4
         self.state = state
         lines = state.problems.causes
-        trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
+        endpointErrorLines = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
         // A name is never cut to make room for the summary. Beside a long name, the summary moves to a second line.
         let nameWidth = lines.prefix(4).widest(\.problem.title)
         let hasSpareRows = 2 * lines.count < state.panelSize.rows / 4
-        let lacksRoom = width - nameWidth < Self.wordsWidth
+        let lacksRoom = width - nameWidth < Self.minSummaryWidth
         let prefersTwoLines = hasSpareRows && nameWidth > width / 4
-        height = lacksRoom || prefersTwoLines ? 2 : 1
+        problemHeight = lacksRoom || prefersTwoLines ? 2 : 1
     }
 
+    /// The selectable rows: the root causes, and then the dimmed lines below them.
     static func targets(_ state: any PanelContext) -> [ObjectRef] {
         state.problems.causeRefs + lastLines(state)
     }
 
     /// The dimmed lines below the problems.
     private static func lastLines(_ state: any PanelContext) -> [ObjectRef] {
-        (hasRest(state) ? [rest] : []) + (auditWords(state) == nil ? [] : [audit])
+        var refs: [ObjectRef] = []
+        if hasRest(state) { refs.append(rest) }
+        if auditText(state) != nil { refs.append(audit) }
+        return refs
     }
 
     /// The text of the ``audit`` line; nil unless the audit has found a critical risk.
-    private static func auditWords(_ state: any PanelContext) -> String? {
+    private static func auditText(_ state: any PanelContext) -> String? {
         guard let (count, sampledAt) = state.monitor.criticalRisks, count > 0 else { return nil }
         let age = state.viewedAt - sampledAt
         let time = age > oldAudit ? " \(Figures.wholeAge(age)) ago" : ""
@@ -61,49 +67,54 @@ struct AttentionBox: BoxView {
     /// Whether the ``rest`` line is shown. It holds the ``remarks``, and the ``verdict`` if there are no problems.
     private static func hasRest(_ state: any PanelContext) -> Bool {
         let problems = state.problems
+        // An empty list gives no all-clear while the endpoint has an error, because the data is then out of date.
         guard !problems.causes.isEmpty else { return state.problem == nil }
         let verdict = problems.verdict
         return !verdict.muted.isEmpty || !verdict.notes.isEmpty || verdict.notChecked.contains { $0 != .notRead }
     }
 
     var wantedRows: Int {
-        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + Self.lastLines(state).count
+        let problemRows = lines.count * problemHeight
+        let effectRows = lines.count { !$0.effects.isEmpty }
+        return endpointErrorLines.count + problemRows + effectRows + Self.lastLines(state).count
     }
     var targets: [ObjectRef] { Self.targets(state) }
 
+    /// Lays out the rows. If they do not all fit, the list scrolls and effects get no row of their own.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard wantedRows <= size.rows else {
-            return rows(size, from: trouble.count, height: height, selected: selected)
+            return rows(size, from: endpointErrorLines.count, height: problemHeight, selected: selected)
         }
         // A problem with effects gets one more row for them. The `rest` and `audit` lines get one row each.
-        let slotHeights = lines.map { $0.effects.isEmpty ? height : height + 1 } + [1, 1]
-        var row = trouble.count
+        let slotHeights = lines.map { $0.effects.isEmpty ? problemHeight : problemHeight + 1 } + [1, 1]
+        var row = endpointErrorLines.count
         return zip(targets, slotHeights).map { ref, rows in
             defer { row += rows }
             return Slot(ref: ref, area: Rect(column: 0, row: row, columns: size.columns, rows: rows))
         }
     }
 
+    /// The border's note counts the problems that do not fit, and repeats the dimmed lines if they are out of view.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let visibleRefs = slots.map(\.ref)
         let hiddenCount = lines.count - visibleRefs.count { $0 != Self.rest && $0 != Self.audit }
         var notes = hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : []
         if !visibleRefs.contains(Self.rest) { notes += remarks }
-        if !visibleRefs.contains(Self.audit), let words = Self.auditWords(state) { notes.append(words) }
+        if !visibleRefs.contains(Self.audit), let auditText = Self.auditText(state) { notes.append(auditText) }
         return TitledBox(
             "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
             key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: notes.joined(separator: " · "))
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        for (row, line) in trouble.enumerated() {
+        for (row, line) in endpointErrorLines.enumerated() {
             canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
         }
         if let slot = slots.first(where: { $0.ref == Self.rest }) {
             canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
         }
-        if let slot = slots.first(where: { $0.ref == Self.audit }), let words = Self.auditWords(state) {
-            canvas.put([("· " + words, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
+        if let slot = slots.first(where: { $0.ref == Self.audit }), let auditText = Self.auditText(state) {
+            canvas.put([("· " + auditText, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
         }
         drawProblems(slots, &canvas)
     }
@@ -112,16 +123,18 @@ struct AttentionBox: BoxView {
     private func drawProblems(_ slots: [Slot], _ canvas: inout Canvas) {
         let width = canvas.size.columns
         let visibleLines = slots.compactMap { state.problem(at: $0.ref) }
-        let names = visibleLines.map {
-            $0.problem.subject.type == .node ? state.nodeNames.fit($0.problem.title, 16) : state.name(of: $0.problem)
+        let maxNodeNameWidth = 16
+        let names = visibleLines.map { line in
+            let isNode = line.problem.subject.type == .node
+            return isNode ? state.nodeNames.fit(line.problem.title, maxNodeNameWidth) : state.name(of: line.problem)
         }
         let ages = visibleLines.map { $0.problem.age(at: state.viewedAt) ?? "" }
         let hints = visibleLines.map { state.isSnapshot ? nil : hint($0) }
 
         // The hints and the ages take the right end. The names and the summaries share the rest.
-        let hintColumn = width - hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
+        let hintColumn = width - hints.compactMap { $0 }.widest { hint in "  \(hint.key) \(hint.label)" }
         let ageColumn = hintColumn - max(3, ages.widest { $0 })
-        let isSummaryOnOwnLine = height == 2
+        let isSummaryOnOwnLine = problemHeight == 2
         let nameWidth = min(names.widest { $0 }, isSummaryOnOwnLine ? ageColumn - 3 : ageColumn / 2)
         let fittedNames = TextWidth.cutDistinct(names, nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
         let indent = width < Self.widthForIndent ? 0 : 4
@@ -150,8 +163,8 @@ struct AttentionBox: BoxView {
         let summary = state.nodeNames.fit(line.problem.summary, end - start)
         let effects = Self.effects(of: line)
         let role: ThemeRole = isOld ? .stale : .text
-        let summaryRow = area.row + height - 1
-        let hasRowForEffects = area.rows > height
+        let summaryRow = area.row + problemHeight - 1
+        let hasRowForEffects = area.rows > problemHeight
         if hasRowForEffects {
             canvas.put([(summary, role)], column: start, row: summaryRow, end: end)
             canvas.put([("└ " + effects.joined(separator: "; "), .dim)], column: start, row: summaryRow + 1)
@@ -168,8 +181,10 @@ struct AttentionBox: BoxView {
         guard let worst = line.effects.first(where: { $0.severity == line.severity }) ?? line.effects.first else {
             return []
         }
-        let words = (worst.subject == line.problem.subject ? "" : "\(worst.title): ") + worst.summary
-        return [words] + (line.effects.count > 1 ? ["\((line.effects.count - 1).grouped) more"] : [])
+        let isOnSameObject = worst.subject == line.problem.subject
+        let worstText = isOnSameObject ? worst.summary : "\(worst.title): \(worst.summary)"
+        let otherCount = line.effects.count - 1
+        return otherCount > 0 ? [worstText, "\(otherCount.grouped) more"] : [worstText]
     }
 
     /// The key hint for the first remedy that would be available if this problem were selected.
@@ -188,22 +203,26 @@ struct AttentionBox: BoxView {
         if verdict.notChecked.contains(.notRead) {
             return [(state.monitor.isRecorded ? "This recording has no diagnosis." : "Checking …", .dim)]
         }
-        return verdict.notChecked.isEmpty && verdict.muted.isEmpty && state.monitor.status == .live
-            ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
+        let isAllClear = verdict.notChecked.isEmpty && verdict.muted.isEmpty && state.monitor.status == .live
+        return isAllClear ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
     }
 
     /// Short texts about what was not checked, how many problems are muted, and the informational notes.
     private var remarks: [String] {
         let verdict = state.verdict
         let gaps = verdict.notChecked.filter { $0 != .notRead }
-        let showsReason = gaps.count == 1 && verdict.muted.isEmpty
-        let notCheckedText =
-            "not checked: " + gaps.map { $0.subject + (showsReason ? " (\($0.reason))" : "") }.joined(separator: ", ")
-        return [
-            gaps.isEmpty ? nil : notCheckedText, verdict.muted.isEmpty ? nil : "\(verdict.muted.count.grouped) muted",
-            verdict.notes.count > 1
-                ? verdict.notes.count.counting("note")
-                : verdict.notes.first.map { "\($0.problem.title): \($0.problem.summary)" },
-        ].compactMap { $0 }
+        var texts: [String] = []
+        if !gaps.isEmpty {
+            let showsReason = gaps.count == 1 && verdict.muted.isEmpty
+            let subjects = gaps.map { gap in showsReason ? "\(gap.subject) (\(gap.reason))" : gap.subject }
+            texts.append("not checked: " + subjects.joined(separator: ", "))
+        }
+        if !verdict.muted.isEmpty { texts.append("\(verdict.muted.count.grouped) muted") }
+        if verdict.notes.count > 1 {
+            texts.append(verdict.notes.count.counting("note"))
+        } else if let note = verdict.notes.first {
+            texts.append("\(note.problem.title): \(note.problem.summary)")
+        }
+        return texts
     }
 }

@@ -5,17 +5,17 @@ import WarrenTerminal
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }
-    /// `oneFigure` is the width of one numeric column with its gap. `mainFigures` is the total width of the numeric
-    /// columns that take priority over the vhost column.
-    private static var oneFigure: Int { 7 }
-    private static var mainFigures: Int { 39 }
+    /// The width of one numeric column with its gap.
+    private static var numberColumnWidth: Int { 7 }
+    /// The total width of the numeric columns that take priority over the vhost column.
+    private static var mainColumnsWidth: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
     private static var maxGrowth: Int { 20 }
 
     private let head: String
     private var width: Int
-    /// The column's priority. A narrow box keeps the columns with the lowest numbers.
-    private let need: Int
+    /// A narrow box keeps the columns with the lowest numbers.
+    private let priority: Int
     private var alignsRight = false
     private var text: ((Item) -> Phrase)?
     private let draw: (Item, Rect, inout Canvas) -> Void
@@ -23,22 +23,23 @@ struct BoxColumn<Item> {
     var grows = false
 
     /// A column that draws its cells itself.
-    init(_ head: String, width: Int, need: Int, draw: @escaping (Item, Rect, inout Canvas) -> Void) {
+    init(_ head: String, width: Int, priority: Int, draw: @escaping (Item, Rect, inout Canvas) -> Void) {
         self.head = head
         self.width = max(width, TextWidth.of(head))
-        self.need = need
+        self.priority = priority
         self.draw = draw
     }
 
-    static func text(_ head: String, need: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
-        var column = BoxColumn(head, width: 0, need: need) { _, _, _ in }
+    /// A left-aligned column that is as wide as its longest text.
+    static func text(_ head: String, priority: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
+        var column = BoxColumn(head, width: 0, priority: priority) { _, _, _ in }
         column.text = text
         return column
     }
 
     /// A right-aligned column that is wide enough for any formatted number, so that the layout does not shift.
-    static func number(_ head: String, need: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
-        var column = Self.text(head, need: need, text)
+    static func number(_ head: String, priority: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
+        var column = Self.text(head, priority: priority, text)
         column.width = max(5, column.width)
         column.alignsRight = true
         return column
@@ -47,28 +48,36 @@ struct BoxColumn<Item> {
     /// Draws the headings, and below them a row for each item: its vhost if `vhosts` is not empty, its name, and as
     /// many columns as fit. A text column whose cells are all empty is left out.
     ///
-    /// - Parameter others: The names in the same list that are not shown.
+    /// - Parameters:
+    ///   - items: One item for each row.
+    ///   - allColumns: The columns that may follow the name.
+    ///   - vhosts: The vhost of each item, or an empty array for no vhost column.
+    ///   - prefersWholeNames: Whether names may take the whole width except for one numeric column. Otherwise they are
+    ///     sure of only about half.
+    ///   - others: The names in the same list that are not shown. A truncated name is kept distinct from them.
+    ///   - canvas: The inside of the box.
+    ///   - name: Returns an item's name and its colour.
     static func drawTable(
-        _ items: [Item], _ allColumns: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true,
+        _ items: [Item], _ allColumns: [BoxColumn], vhosts: [String] = [], prefersWholeNames: Bool = true,
         among others: @autoclosure () -> [String] = [], _ canvas: inout Canvas, name: (Item) -> Phrase
     ) {
         let width = canvas.size.columns
         let names = items.map(name)
         let longestName = max(4, names.widest(\.text))
-        let vhostRoom = width - longestName - mainFigures - 1
+        let vhostRoom = width - longestName - mainColumnsWidth - 1
         let wholeVhostWidth = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
         // If the vhost column does not fit in full, show it only when two rows have the same name.
         let needsVhost = Set(names.map(\.text)).count < names.count
         let vhosts = wholeVhostWidth <= vhostRoom || needsVhost ? vhosts : []
         let vhostWidth = min(wholeVhostWidth, max(vhostRoom, vhostWidths.lowerBound))
         let nameColumn = vhosts.isEmpty ? 0 : vhostWidth + 1
-        // With `keepsNames`, names may take the whole width except for one numeric column. Otherwise they get about
-        // half.
-        let nameRoom = keepsNames ? width - nameColumn - oneFigure : max(12, width / 2)
+        let nameRoom = prefersWholeNames ? width - nameColumn - numberColumnWidth : max(12, width / 2)
         let columns = fitting(allColumns, to: items, in: width - nameColumn - min(longestName, nameRoom))
-        let widthBesideColumns = columns.reduce(width - nameColumn) { $0 - $1.width - gap }
+        // The names get the width that the columns leave. Growing columns share whatever the names do not need.
+        let widthBesideColumns = columns.reduce(width - nameColumn) { rest, column in rest - column.width - gap }
         let growingCount = columns.count(where: \.grows)
         let nameWidth = growingCount == 0 ? widthBesideColumns : min(longestName, widthBesideColumns)
+
         if !vhosts.isEmpty { canvas.put("VHOST", .header, column: 0, row: 0) }
         for (line, text) in zip(1..., TextWidth.cutDistinct(vhosts, vhostWidth)) {
             canvas.put(text, .dim, column: 0, row: line)
@@ -90,7 +99,9 @@ struct BoxColumn<Item> {
         var columns = allColumns
         var widthLeft = room
         var keptIndices: [Int] = []
-        for index in allColumns.indices.sorted(by: { allColumns[$0].need < allColumns[$1].need }) {
+        let indicesByPriority = allColumns.indices.sorted { allColumns[$0].priority < allColumns[$1].priority }
+        for index in indicesByPriority {
+            // This is nil for a column that draws itself, and 0 for a text column whose cells are all empty.
             let widestText = allColumns[index].text.map { text in items.widest { text($0).text } }
             columns[index].width = max(allColumns[index].width, widestText ?? 0)
             guard widestText != 0, columns[index].width + gap <= widthLeft else { continue }

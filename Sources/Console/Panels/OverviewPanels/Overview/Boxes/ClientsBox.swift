@@ -34,13 +34,14 @@ struct ClientsBox: BoxView {
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let visibleChannels = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
         let columns: [BoxColumn<ChannelInfo>] = [
-            .text("CONFIRMS", need: 3) { ($0.publishRate > 0 ? Self.confirmMode(of: $0) : "", .dim) },
-            .number("UNACKED", need: 2) { (Figures.count($0.messagesUnacknowledged), .text) },
-            .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
-            .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
+            .text("CONFIRMS", priority: 3) { ($0.publishRate > 0 ? Self.confirmMode(of: $0) : "", .dim) },
+            .number("UNACKED", priority: 2) { (Figures.count($0.messagesUnacknowledged), .text) },
+            .number("IN/s", priority: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
+            .number("OUT/s", priority: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
         ]
-        BoxColumn.drawTable(visibleChannels, columns, keepsNames: false, &canvas) {
-            ($0.title, state.problems.of($0).first?.severity.role ?? .text)
+        BoxColumn.drawTable(visibleChannels, columns, prefersWholeNames: false, &canvas) { channel in
+            let problem = state.problems.of(channel).first
+            return (channel.title, problem?.severity.role ?? .text)
         }
     }
 

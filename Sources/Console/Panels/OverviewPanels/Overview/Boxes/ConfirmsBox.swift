@@ -21,10 +21,15 @@ struct ConfirmsBox: BoxView {
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let page = state.monitor.channels.value
+        // If only some of the channels are loaded, say how many the figures cover.
         let scope = page.flatMap { $0.isWhole ? nil : "\(Figures.count($0.itemCount)) channels" }
-        return TitledBox("Confirms", count: scope, note: size.rows < 3 ? noConfirmsText(width: size.columns - 2) : nil)
+        // A short box has no line for the publishers without confirms, so the border names them.
+        let note = size.rows < wantedRows ? noConfirmsText(width: size.columns - 2) : nil
+        return TitledBox("Confirms", count: scope, note: note)
     }
 
+    /// Draws the chart of confirms, with the counts below it. If an alarm blocks the publishers, a warning replaces the
+    /// counts, because the channels then look healthy.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let monitor = state.monitor
         let size = canvas.size
@@ -32,30 +37,34 @@ struct ConfirmsBox: BoxView {
             let lines = TextWidth.wrap(
                 "A \(alarm.rawValue) alarm blocks all publishers", size.columns, limit: size.rows)
             for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }
-            return drawCharts(rows: lines.count..<max(lines.count, size.rows), &canvas)
+            return drawRateChart(rows: lines.count..<max(lines.count, size.rows), &canvas)
         }
-        if let gap = monitor.noRatesReason { return canvas.putEmpty("Unknown: \(gap)") }
+        if let reason = monitor.noRatesReason { return canvas.putEmpty("Unknown: \(reason)") }
 
         var lines = [counts(width: size.columns)]
-        if size.rows >= 3, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
+        if size.rows >= wantedRows, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
         let chartRows = max(1, size.rows - lines.count)
-        drawCharts(rows: 0..<chartRows, &canvas)
+        drawRateChart(rows: 0..<chartRows, &canvas)
         for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + line) }
     }
 
     /// Says whether the publishers use confirms.
     private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
-        if summary.channelsWithoutConfirms.isEmpty, summary.confirming == 0 { return "no channel uses confirms" }
+        if summary.channelsWithoutConfirms.isEmpty, summary.confirmingChannelCount == 0 {
+            return "no channel uses confirms"
+        }
         return noConfirmsText(width: width) ?? "all publishers use confirms"
     }
 
-    private func drawCharts(rows: Range<Int>, _ canvas: inout Canvas) {
+    /// Draws the rate of confirms in the given rows: as a chart, or as a line of text if there is only one row.
+    private func drawRateChart(rows: Range<Int>, _ canvas: inout Canvas) {
         let stats = state.monitor.overview.value?.messageStats
         let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
+        // LavinMQ counts confirm frames, and one frame may confirm many publishes.
         let countsFrames = state.monitor.capabilities?.product == .lavinMQ
         let confirmsName = canvas.size.columns < 30 ? "rate" : "confirmed"
         let name = countsFrames ? "ack frames" : confirmsName
-        let channels: [Phrase] = summary.map { [($0.confirming.counting("channel"), .dim)] } ?? []
+        let channels: [Phrase] = summary.map { [($0.confirmingChannelCount.counting("channel"), .dim)] } ?? []
         let plot = Plot([state.traffic(name, rate, .confirm, \.confirm)], .perSecond, remarks: channels)
         let area = Rect(column: 0, row: rows.lowerBound, columns: canvas.size.columns, rows: rows.count)
         if rows.count == 1 {
@@ -86,7 +95,8 @@ struct ConfirmsBox: BoxView {
         return fits || warnings.isEmpty ? allPhrases : warnings + [waitingPhrase]
     }
 
-    /// The clients that publish without confirms; nil if there are none.
+    /// Names the busiest client that publishes without confirms, and counts the others, in the longest wording that
+    /// fits in `width`. Nil if there is no such client.
     private func noConfirmsText(width: Int) -> String? {
         guard let channels = summary?.channelsWithoutConfirms, let busiestChannel = channels.first else { return nil }
         let name = busiestChannel.connectionDetails?.clientTitle ?? busiestChannel.title
@@ -97,7 +107,8 @@ struct ConfirmsBox: BoxView {
             textsLongestFirst += ["\(channels.count) without confirms", "no confirms: \(channels.count)"]
         }
 
-        return textsLongestFirst.first { TextWidth.of($0) <= width }
-            ?? "no confirms: " + TextWidth.cutMiddle(name, max(1, width - 13 - moreSuffix.count)) + moreSuffix
+        if let text = textsLongestFirst.first(where: { TextWidth.of($0) <= width }) { return text }
+        let label = "no confirms: "
+        return label + TextWidth.cutMiddle(name, max(1, width - label.count - moreSuffix.count)) + moreSuffix
     }
 }

@@ -30,15 +30,17 @@ struct ExchangesBox: BoxView {
     var targets: [ObjectRef] { routes.map { .exchange($0.exchange.id) } }
     var isStale: Bool { state.monitor.exchanges.isStale }
 
+    /// The height of one exchange: its own line, and from 1 to `limit` lines for its branches.
     private func rows(of route: Dashboard.Route, withBranches limit: Int) -> Int {
         1 + max(1, min(route.branches?.count ?? 0, limit))
     }
 
+    /// The height of all exchanges together, if each shows at most `limit` branches.
     private func rows(withBranches limit: Int) -> Int { routes.reduce(0) { $0 + rows(of: $1, withBranches: limit) } }
 
-    /// Assigns each exchange the rows for itself and its branches. When space is short, every exchange loses branches
-    /// before any exchange is left out.
-    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
+    /// The number of rows for each exchange with its branches. When space is short, every exchange is cut down to as
+    /// few as two branches. The total may still exceed the box.
+    private func routeHeights(in size: Size) -> [Int] {
         let branchLimit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
         var heights = routes.map { rows(of: $0, withBranches: branchLimit) }
         // Use the spare rows to show one more branch of the first exchanges that have more.
@@ -48,9 +50,14 @@ struct ExchangesBox: BoxView {
             heights[index] += 1
             spareRows -= 1
         }
+        return heights
+    }
+
+    /// Stacks the exchanges with their branches, and scrolls so that the selected exchange is visible.
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
+        let heights = routeHeights(in: size)
         let targets = targets
         let selectedIndex = targets.firstIndex { $0 == selected } ?? 0
-        // Scroll down until the selected exchange fits.
         var top = 0
         while top < selectedIndex, heights[top...selectedIndex].reduce(0, +) > size.rows { top += 1 }
         var slots = [Slot]()
@@ -70,12 +77,14 @@ struct ExchangesBox: BoxView {
             note: state.monitor.noRatesReason)
     }
 
+    /// Draws a line for each exchange, with its name, its incoming rate and a sparkline, and its branches below it.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         guard !routes.isEmpty else {
             return canvas.putEmpty(state.monitor.exchanges.placeholderText ?? "No exchange has traffic or bindings.")
         }
         let visibleRoutes = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
 
+        // Only a wide box has sparklines. They take the right fifth, and all text stops at the column `end`.
         let sparklineWidth = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
         let end = canvas.size.columns - (sparklineWidth > 0 ? sparklineWidth + 2 : 0)
 
@@ -86,10 +95,13 @@ struct ExchangesBox: BoxView {
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
             let name = slots[index].ref.name
             let vhost = state.monitor.showsVhost ? exchange.vhost : ""
-            let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
+            let showsType = !exchange.name.isEmpty && end >= 30
+            let type = showsType ? exchange.type ?? "" : ""
             canvas.put(
                 [(name, problemRole ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
                 end: end - Self.rateWidth)
+            // An exchange that has had no message yet has no rate. That means 0, unless the broker reports no rates at
+            // all.
             let rate = exchange.publishIn?.rate ?? (state.monitor.noRatesReason == nil ? 0 : nil)
             canvas.put(Figures.perSecond(rate), problemRole ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
             let points = state.monitor.history.object(.exchange(exchange.id))
@@ -100,6 +112,8 @@ struct ExchangesBox: BoxView {
         }
     }
 
+    /// Draws a line for each destination below the exchange's own line: the routing keys, the name and the rate.
+    /// `problem` is the colour of the exchange's problem, if it has one, and `end` is the column where the text stops.
     private func drawBranches(
         _ route: Dashboard.Route, problem: ThemeRole?, in area: Rect, end: Int, _ canvas: inout Canvas
     ) {
@@ -140,10 +154,14 @@ struct ExchangesBox: BoxView {
 
     /// Draws the line that replaces the branches if they are unknown or the messages reach no queue.
     private func drawDeadEnd(of route: Dashboard.Route, problem: ThemeRole?, row: Int, _ canvas: inout Canvas) {
-        let isDefault = route.exchange.name.isEmpty
-        let unknownText = isDefault ? "└─▶ queues by name" : "└── bindings not read"
-        let unroutableText = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
-        let text = problem == nil && route.branches == nil ? unknownText : unroutableText
+        let text: String
+        if problem == nil, route.branches == nil {
+            let isDefaultExchange = route.exchange.name.isEmpty
+            text = isDefaultExchange ? "└─▶ queues by name" : "└── bindings not read"
+        } else {
+            let hasBindings = route.branches?.isEmpty == false
+            text = hasBindings ? "└─✖ no binding matches" : "└─✖ no queue"
+        }
         canvas.put([(text, problem ?? .dim)], row: row)
     }
 }

@@ -20,31 +20,48 @@ struct MessagesBox: BoxView {
     var line: [Phrase] { (rates.figures + backlog.figures).map { ($0.text, state.showsOldFigures ? .stale : $0.role) } }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        // Say whose totals these are, because they may cover only one user, or all vhosts while the lists show one.
-        let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
-        let readyText = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
-        let growth = size.rows <= 3 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
-        // The note has room for only two of the scope, the ready count and the growth.
-        let showsGrowth = scope == nil || readyText == nil
-        let trend = [readyText ?? growth.map { _ in "ready" }, showsGrowth ? growth : nil]
-        let protocols = monitor.problems.uncountedProtocols
-        let uncountedNote =
-            protocols.isEmpty ? "" : "\(protocols.count == 1 ? protocols[0] : "other protocols") not counted"
-        let notes = [trend.compactMap { $0 }.joined(separator: " "), scope ?? "", uncountedNote].filter { !$0.isEmpty }
-        let hasRoom = TextWidth.of(notes.joined(separator: ", ")) <= size.columns - 2
+        let notes = borderNotes(size)
+        let allNotes = notes.joined(separator: ", ")
+        let hasRoom = TextWidth.of(allNotes) <= size.columns - 2
         return TitledBox(
             "Messages", count: state.chartSpan.rawValue, key: state.keyName(of: .chartSpan),
-            note: hasRoom ? notes.joined(separator: ", ") : notes.last)
+            note: hasRoom ? allNotes : notes.last)
+    }
+
+    /// The notes for the border, the most important last: the figures for which the box is too short, whose totals
+    /// these are, and which protocols they leave out.
+    private func borderNotes(_ size: Size) -> [String] {
+        // The totals may cover only one user, or all vhosts while the lists show one.
+        let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
+        let readyText = size.rows < wantedRows ? "ready " + Figures.count(ready?.value) : nil
+        var growthText: String?
+        if size.rows <= wantedRows, let growth = ready?.rate, growth != 0 {
+            growthText = Figures.signedRate(growth) + "/s"
+        }
+
+        var notes: [String] = []
+        // There is room for only two of the scope, the ready count and the growth.
+        if let growthText, scope == nil || readyText == nil {
+            notes.append("\(readyText ?? "ready") \(growthText)")
+        } else if let readyText {
+            notes.append(readyText)
+        }
+        if let scope { notes.append(scope) }
+        let protocols = monitor.problems.uncountedProtocols
+        if !protocols.isEmpty {
+            notes.append("\(protocols.count == 1 ? protocols[0] : "other protocols") not counted")
+        }
+        return notes
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let placeholderText = monitor.overview.placeholderText { return canvas.putEmpty(placeholderText) }
         let area = Rect(canvas.size)
         let axis = state.trafficAxis
-        if let gap = monitor.noRatesReason {
-            let words = TextWidth.wrap("No rates: " + gap, area.columns, limit: 2)
-            for (row, line) in words.enumerated() { canvas.put(line, .dim, column: 0, row: row) }
-            return backlog.draw(in: area.below(words.count), axis: axis, &canvas)
+        if let reason = monitor.noRatesReason {
+            let reasonLines = TextWidth.wrap("No rates: " + reason, area.columns, limit: 2)
+            for (row, line) in reasonLines.enumerated() { canvas.put(line, .dim, column: 0, row: row) }
+            return backlog.draw(in: area.below(reasonLines.count), axis: axis, &canvas)
         }
         guard area.rows > 3 else { return Plot.list([rates, backlog], in: area, &canvas) }
         // The backlog gets a full chart if it is changing and the box is tall enough, and otherwise a single row.
@@ -53,6 +70,7 @@ struct MessagesBox: BoxView {
         backlog.draw(in: area.below(area.rows - backlogRows), axis: axis, &canvas)
     }
 
+    /// The chart of publishes and deliveries. The other rates are added as remarks if they are above zero.
     private var rates: Plot {
         func remark(_ words: String, _ rate: Double?, _ role: ThemeRole = .dim) -> [Phrase] {
             (rate ?? 0) > 0 ? [("\(Figures.perSecond(rate)) \(words)", role)] : []
@@ -72,6 +90,7 @@ struct MessagesBox: BoxView {
                 + remark("redelivered", monitor.rate(\.redeliver)))
     }
 
+    /// The chart of ready messages, with a remark on how fast their number changes.
     private var backlog: Plot {
         let growth = ready?.rate ?? 0
         let trend = (growth > 0 ? "growing by " : "draining by ") + Figures.perSecond(abs(growth))
@@ -84,17 +103,27 @@ struct MessagesBox: BoxView {
 extension MonitorState {
     /// A message count for the whole broker. If all queues are loaded, this is their sum, so that it matches the rows
     /// on the screen. Otherwise it is the total in the broker's overview, which was counted at another moment.
-    package func total(_ total: (QueueTotals) -> Measured?, _ figure: (QueueInfo) -> Int?) -> Measured? {
+    ///
+    /// - Parameters:
+    ///   - countInOverview: Reads the count from the broker's totals.
+    ///   - countInQueue: Reads the same count from one queue.
+    /// - Returns: The count with its rate of change; nil if it is unknown.
+    package func total(_ countInOverview: (QueueTotals) -> Measured?, _ countInQueue: (QueueInfo) -> Int?) -> Measured?
+    {
         guard let overview = overview.value else { return nil }
-        let reportedTotal = total(overview.queueTotals)
-        guard listedQueues.vhost == nil, let sum = sumOfRows(figure) else { return reportedTotal }
+        let reportedTotal = countInOverview(overview.queueTotals)
+        let listsAllVhosts = listedQueues.vhost == nil
+        guard listsAllVhosts, let sum = sumOfRows(countInQueue) else { return reportedTotal }
         return Measured(sum, rate: reportedTotal?.rate)
     }
 
-    /// The sum of a count over the queues of the chosen vhost; nil unless all of them are loaded, and fresh.
+    /// The sum of a count over the queues of the chosen vhost. Nil unless the counts of all those queues are known, and
+    /// nil if they are stale while the broker's totals are not.
     func sumOfRows(_ figure: (QueueInfo) -> Int?) -> Int? {
         guard let page = queues.value, !queues.isStale || overview.isStale else { return nil }
         if let counted {
+            // With many queues, the monitor has already summed up the counts of those that pass the filter. Put the
+            // sums in a stand-in queue, so that `figure` can pick one.
             var totals = QueueInfo(vhost: "", name: "")
             totals.messagesReady = counted.ready
             totals.messagesUnacknowledged = counted.unacknowledged
@@ -104,6 +133,7 @@ extension MonitorState {
         let hasHiddenQueues = listedQueues.vhost == nil && vhosts.value?.contains(where: \.isClosed) == true
         guard page.itemCount >= page.totalCount, !hasHiddenQueues else { return nil }
         let counts = page.items.compactMap(figure)
-        return counts.isEmpty && !page.items.isEmpty ? nil : counts.reduce(0, &+)
+        let isCountUnreported = counts.isEmpty && !page.items.isEmpty
+        return isCountUnreported ? nil : counts.reduce(0, &+)
     }
 }

@@ -34,18 +34,22 @@ struct NodesBox: BoxView {
     var targets: [ObjectRef] { nodes.map { .node($0.name) } }
     var isStale: Bool { state.monitor.nodes.isStale }
 
+    /// Lays out the nodes in a grid with as few columns as will hold them all. If the box is too narrow for that, the
+    /// grid scrolls so that the selected node is visible.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard size.rows > 0 else { return [] }
         let neededPerRow = (nodes.count + size.rows - 1) / size.rows
         let nodesPerRow = max(1, min(neededPerRow, size.columns / Self.minWidth))
         let targets = targets
         let visibleCount = nodesPerRow * size.rows
-        let width = (size.columns + 2) / nodesPerRow
+        let gap = 2
+        let width = (size.columns + gap) / nodesPerRow
         let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - visibleCount + 1)
         return targets.dropFirst(top).prefix(visibleCount).enumerated().map { index, ref in
             Slot(
                 ref: ref,
-                area: Rect(column: index % nodesPerRow * width, row: index / nodesPerRow, columns: width - 2, rows: 1))
+                area: Rect(column: index % nodesPerRow * width, row: index / nodesPerRow, columns: width - gap, rows: 1)
+            )
         }
     }
 
@@ -62,27 +66,32 @@ struct NodesBox: BoxView {
             note: facts.compactMap { $0 }.joined(separator: " · "))
     }
 
+    /// Draws each node's sign and name. They are followed by the figures of a healthy node, or by what is wrong with
+    /// any other node.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let placeholderText = state.monitor.listedNodes.placeholderText { return canvas.putEmpty(placeholderText) }
         let context = NodeContext(state.monitor)
         let visibleNodes = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0
-        let names = visibleNodes.map { state.nodeNames.fit($0.name, width < Self.wideWidth ? 0 : width / 4) }
+        let isWide = width >= Self.wideWidth
+        // Fitting a name to a width of 0 always gives its short form.
+        let names = visibleNodes.map { state.nodeNames.fit($0.name, isWide ? width / 4 : 0) }
         let nameWidth = min(names.widest { $0 }, max(8, width / 3))
-        let facts = visibleNodes.map { self.facts($0, context, isWide: width >= Self.wideWidth) }
+        let facts = visibleNodes.map { self.facts($0, context, isWide: isWide) }
         let factWidths = (facts.first ?? []).indices.map { index in facts.widest { $0[index] } }
         for (index, node) in visibleNodes.enumerated() {
             let area = slots[index].area
             let nodeState = context.state(of: node)
             let role = NodeRows.alarms(node).isEmpty ? nodeState?.role ?? .dim : .critical
-            canvas.put(Self.sign(for: role), role == .text ? .good : role, column: area.column, row: area.row)
+            let isHealthy = role == .text
+            canvas.put(Self.sign(for: role), isHealthy ? .good : role, column: area.column, row: area.row)
             canvas.put(names[index], role, column: area.column + 2, row: area.row, cell: nameWidth, alignsRight: false)
-            let pen = area.column + nameWidth + (width < Self.wideWidth ? 3 : 4)
-            guard role == .text, node.hasFigures else {
+            let pen = area.column + nameWidth + (isWide ? 4 : 3)
+            guard isHealthy, node.hasFigures else {
                 let alarm = NodeRows.Alarm.all(of: node).first?.title
-                let word = role == .text ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
-                let words = width < Self.wideWidth ? word : NodeWords.text(node, context)
-                canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
+                let shortStatus = isHealthy ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
+                let status = isWide ? NodeWords.text(node, context) : shortStatus
+                canvas.put([(status, isHealthy ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
                 continue
             }
             drawFigures(of: node, facts: facts[index], widths: factWidths, in: area, from: pen, &canvas)
@@ -98,24 +107,28 @@ struct NodesBox: BoxView {
         }
     }
 
-    /// Draws a node's memory meter, followed by its facts.
+    /// Draws a node's memory meter from the column `start`, followed by its facts. `factWidths` are the same for all
+    /// nodes, so that their facts line up.
     private func drawFigures(
         of node: NodeInfo, facts: [String], widths factWidths: [Int], in area: Rect, from start: Int,
         _ canvas: inout Canvas
     ) {
         let width = area.columns
+        let label = width >= Self.wideWidth ? "memory " : ""
         var pen = start
         // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
-        var meterWidth = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
+        var meterWidth = area.endColumn - pen - label.count
         var factCount = 0
-        while factCount < factWidths.count,
-            meterWidth - factWidths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5)
-        {
-            meterWidth -= factWidths[factCount] + (factCount == 0 ? 1 : 3)
+        for factWidth in factWidths {
+            let isFirst = factCount == 0
+            let minMeterWidth = isFirst ? 0 : width / 5
+            guard meterWidth - factWidth - 2 >= minMeterWidth else { break }
+            let gapBefore = isFirst ? 1 : 3
+            meterWidth -= factWidth + gapBefore
             factCount += 1
         }
         meterWidth = min(meterWidth, Self.maxMeterWidth)
-        if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
+        if !label.isEmpty { pen += canvas.put(label, .dim, column: pen, row: area.row) }
         if let share = NodeRows.share(node), meterWidth > 0 {
             canvas.putMeter(
                 share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,

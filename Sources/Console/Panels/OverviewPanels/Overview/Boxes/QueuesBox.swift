@@ -21,8 +21,11 @@ struct QueuesBox: BoxView {
 
     /// The width that the box needs for its border, the longest queue name and the most important numeric columns.
     var wantedColumns: Int {
-        4 + min(state[OverviewPanel.self].dashboard.longestName, 48)
-            + (state.panelSize.columns < 100 ? 16 : 39)
+        let borderWidth = 4
+        let maxNameWidth = 48
+        let nameWidth = min(state[OverviewPanel.self].dashboard.longestName, maxNameWidth)
+        let numbersWidth = state.panelSize.columns < 100 ? 16 : 39
+        return borderWidth + nameWidth + numbersWidth
     }
     var wantedRows: Int { 1 + queues.count }
     var targets: [ObjectRef] { state[OverviewPanel.self].dashboard.queueTargets }
@@ -30,6 +33,7 @@ struct QueuesBox: BoxView {
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: 1, selected: selected) }
 
+    /// If the broker has too many queues to load them all, the border's note says how the listed ones were chosen.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let monitor = state.monitor
         let count = monitor.queues.value.map { Figures.part(slots.count, of: $0.totalCount) }
@@ -61,27 +65,31 @@ struct QueuesBox: BoxView {
         }
     }
 
+    /// The table's columns. The trend is left out if no visible queue has changed enough to be worth a sparkline.
     private func columns(for visibleQueues: [QueueRow]) -> [BoxColumn<QueueRow>] {
         var columns: [BoxColumn<QueueRow>] = [
-            .number("READY", need: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
-            BoxColumn("TREND", width: 8, need: 4) { row, area, canvas in
+            .number("READY", priority: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
+            BoxColumn("TREND", width: 8, priority: 4) { row, area, canvas in
                 canvas.putTrend(
                     row.trend(endingAt: state.viewedAt), row.isProblem ? row.severity.role : .depth, in: area)
             },
-            .number("NET/min", need: 1) { ($0.outlook.netText, .text) },
-            .text("OUTLOOK", need: 3) { ($0.outlook.text, $0.outlookRole) },
-            .number("IN/s", need: 5) { (Figures.rate($0.inRate), .text) },
-            .number("OUT/s", need: 6) { (Figures.rate($0.outRate), .text) },
-            .number("UNACKED", need: 7) {
+            .number("NET/min", priority: 1) { ($0.outlook.netText, .text) },
+            .text("OUTLOOK", priority: 3) { ($0.outlook.text, $0.outlookRole) },
+            .number("IN/s", priority: 5) { (Figures.rate($0.inRate), .text) },
+            .number("OUT/s", priority: 6) { (Figures.rate($0.outRate), .text) },
+            .number("UNACKED", priority: 7) {
                 (Figures.count($0.queue.messagesUnacknowledged), $0.isStalled ? .warning : .text)
             },
-            .number("CONSUMERS", need: 8) { (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text) },
-            .text("TYPE", need: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) },
+            .number("CONSUMERS", priority: 8) {
+                (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text)
+            },
+            .text("TYPE", priority: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) },
         ]
         let trendIndex = 1
         columns[trendIndex].grows = true
-        let hasTrend = visibleQueues.contains {
-            ChartUnit.count.isWorthTrend($0.trend(endingAt: state.viewedAt)(Self.trendPoints))
+        let hasTrend = visibleQueues.contains { row in
+            let trendValues = row.trend(endingAt: state.viewedAt)
+            return ChartUnit.count.isWorthTrend(trendValues(Self.trendPoints))
         }
         if !hasTrend { columns.remove(at: trendIndex) }
         return columns

@@ -37,20 +37,23 @@ struct UnackedBox: BoxView {
 
     /// The height of the chart above the queues: the rows that the queues do not need, or 0 if those are too few.
     private func chartRows(_ size: Size) -> Int {
-        size.rows - wantedRows < 3 ? 0 : size.rows - wantedRows
+        let minChartRows = 3
+        let spareRows = size.rows - wantedRows
+        return spareRows < minChartRows ? 0 : spareRows
     }
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
 
+    /// The border's note says why the prefetch limits are unknown if they are, or else how many queues do not fit.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let gap = state.monitor.wiring.value?.consumersGap
+        let whyConsumersAreUnknown = state.monitor.wiring.value?.consumersGap
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
-        let reason = gap.map { size.columns < 34 ? $0 : "no prefetch: \($0)" }
+        let reason = whyConsumersAreUnknown.map { size.columns < 34 ? $0 : "no prefetch: \($0)" }
         return TitledBox("Unacked", count: total, note: reason ?? more)
     }
 
+    /// Draws the chart of the broker's unacked messages if there is room, and the queues below it.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        let width = canvas.size.columns
         let top = chartRows(canvas.size)
         let label = state.pageRequest.vhost == nil ? "unacked" : "all vhosts"
         Plot([state.traffic(label, brokerTotal.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
@@ -58,6 +61,13 @@ struct UnackedBox: BoxView {
         guard !slots.isEmpty else {
             return canvas.putEmpty(state.monitor.queues.placeholderText ?? "No unacked messages.", from: top)
         }
+        drawQueues(slots, &canvas)
+    }
+
+    /// Draws a line for each queue: its name, a meter of how much of the prefetch is in use, its unacked messages and
+    /// the time since the last ack.
+    private func drawQueues(_ slots: [Slot], _ canvas: inout Canvas) {
+        let width = canvas.size.columns
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         let wideWidth = 48
         let waits = visibleQueues.map { silence($0, isWide: width >= wideWidth) }
@@ -93,7 +103,7 @@ struct UnackedBox: BoxView {
         else { return "" }
         // If no ack was ever seen, prefer the age of the diagnosed stall, which can predate the start of the console.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
-        let hasAcked = row.points.contains { $0.ack ?? 0 > 0 }
+        let hasAcked = row.points.contains { ($0.ack ?? 0) > 0 }
         let age = hasAcked ? nil : stall?.age(at: state.viewedAt)
         return (isWide ? "no ack " : "") + (age ?? Figures.wholeAge(now - lastAckTime))
     }
