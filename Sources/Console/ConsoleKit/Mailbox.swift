@@ -14,7 +14,7 @@ package final class Mailbox<Event: Sendable>: Sendable {
         waker?.wake()
     }
 
-    /// Posts a complete state, which replaces the one that was posted before.
+    /// Posts an event that carries a complete state. It replaces any earlier such event that has not been drained.
     package func post(latest event: Event) {
         contents.withLock { $0.latest = event }
         waker?.wake()

@@ -13,6 +13,7 @@ package struct Activity {
     /// Its progress, for the line above the status message; nil to show none.
     package let line: String?
     package let onSwitch: OnSwitch
+    /// The effects that stop the work.
     package let stop: [PanelEffect]
 
     package init(line: String?, onSwitch: OnSwitch, stop: [PanelEffect]) {

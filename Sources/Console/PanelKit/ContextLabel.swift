@@ -43,7 +43,8 @@ package struct ContextLabel: Hashable, Sendable {
         while others.contains(where: { $0.name == self.name }) { self.name += "+" }
     }
 
-    /// Whether asking the user for a password may fix a failure.
+    /// Whether asking the user for a password may fix a failure: either no password is saved, or the broker has refused
+    /// a login that does not use a token.
     package func asksForLogin(after failure: EndpointError) -> Bool {
         if case .unauthorized = failure { !hasToken } else { failure == .passwordMissing }
     }
@@ -64,7 +65,8 @@ extension PanelContext {
     /// The badge that shows which context a dialog would change; nil if there is only one broker and it is not a
     /// configured context.
     package var contextBadge: DialogBadge? {
-        guard let context = broker.context, broker.contexts.count > 1 || context.isConfigured else { return nil }
+        guard let context = broker.context else { return nil }
+        guard broker.contexts.count > 1 || context.isConfigured else { return nil }
         return DialogBadge(context.name, role: context.color?.role)
     }
 }
@@ -84,6 +86,7 @@ extension EndpointError {
         }
     }
 
-    /// Why a context cannot be used, as text.
+    /// Why a context cannot be used, as text. For a login or a tunnel that could not be started, this is only the
+    /// reason, without the rest of the error message.
     package var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 }

@@ -33,7 +33,7 @@ extension ListPanel {
 package protocol DetailPanel: Panel {
     /// What is shown of one object; nil if the object is not loaded or no longer exists.
     static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail?
-    /// The object whose whole detail is on the screen; by default the open one.
+    /// The object whose whole detail is on the screen; by default, the object that the user has opened from the list.
     static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef?
     /// The extra data to request from the broker for the detail of an object; nil if the list has all that is needed.
     static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget?
@@ -59,8 +59,10 @@ extension DetailPanel {
 }
 
 extension PanelContext {
+    /// The charts of an object, from the panel that lists it; empty if that panel is not a list.
     package func charts(of ref: ObjectRef) -> [TimeChart] { self[ref.panel].type?.charts(ref, monitor) ?? [] }
 
+    /// The objects related to `ref`, from the panel that lists it; empty if that panel is not a list.
     package func relatedObjects(of ref: ObjectRef) -> RelatedObjects {
         self[ref.panel].type?.relatedObjects(ref, self) ?? RelatedObjects()
     }

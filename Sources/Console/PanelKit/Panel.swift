@@ -35,7 +35,7 @@ package protocol Panel: Sendable {
     /// Whether the panel's objects belong to a vhost. If so, choosing another vhost closes the open object.
     static var isPerVhost: Bool { get }
 
-    /// When its data arrived, whether they are old, and the last error.
+    /// When the panel's data arrived, whether it is out of date, and the last error.
     static func freshness(_ state: any PanelContext) -> Freshness
     /// The error that left the panel without its main data; nil if the data has arrived.
     static func refusal(_ state: any PanelContext) -> EndpointError?

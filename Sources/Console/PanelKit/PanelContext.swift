@@ -15,6 +15,7 @@ package protocol PanelContext: Sendable {
     var liveMonitor: MonitorState { get }
     /// The problems of the state on the screen.
     @_borrowed var problems: ShownProblems { get }
+    /// Decides which problems are muted.
     var muting: Muting { get }
     /// The page of queues to request. The vhost chosen in this request also applies to all other lists.
     var pageRequest: QueuePageRequest { get }
@@ -107,10 +108,12 @@ extension PanelContext {
     /// The ID of the selected or open object; nil if it is not of the given kind. Pass the function that makes
     /// references of that kind, as in `target(as: ObjectRef.exchange)`.
     package func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
-        targetInRows.flatMap { $0 == kind($0.id) ? $0.id : nil }
+        guard let ref = targetInRows, ref == kind(ref.id) else { return nil }
+        return ref.id
     }
 
-    /// The vhosts that are known.
+    /// The names of the known vhosts, including the chosen one. Without the broker's list of vhosts, they are taken
+    /// from the loaded queues.
     package var vhosts: [String] {
         let vhostsOfQueues = monitor.queues.value?.items.map(\.vhost) ?? []
         let names = monitor.vhosts.value?.map(\.name) ?? vhostsOfQueues
@@ -141,12 +144,14 @@ extension PanelContext {
         return address.contains("://") ? address : "amqp://" + address
     }
 
-    /// The name of this state's broker.
+    /// The name of the broker for the screen: that of its context, or else its address.
     package var contextName: String { broker.context?.name ?? monitor.endpoint }
 
-    /// The name under which the broker's events, mutes and recordings are stored: its context, or its first address.
+    /// The name under which the broker's events, mutes and recordings are stored: that of its configured context, or
+    /// else the address that sorts first, which is the same whichever node is answering.
     package var brokerName: String {
-        broker.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
+        if let context = broker.context, context.isConfigured { return context.name }
+        return liveMonitor.endpoints.min() ?? ""
     }
 
     /// Returns the effects of an action on `object`. If `object` is nil, returns a status message that refuses the

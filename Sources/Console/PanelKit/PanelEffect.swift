@@ -30,7 +30,7 @@ package enum PanelEffect: Sendable {
     // MARK: Going elsewhere
 
     case show(PanelID)
-    /// Opens the detail of an object in its own panel; going back leads here again.
+    /// Opens the detail of an object in its own panel. Going back returns to the current panel.
     case open(ObjectRef)
     /// Opens a list and selects an object's row, or opens the object's detail if it has no row. Going back returns
     /// here.
@@ -61,7 +61,7 @@ package enum PanelEffect: Sendable {
     case request(any PanelRequest)
     /// Copies a text to the terminal's clipboard.
     case copy(String)
-    /// Lets the user edit a body. The Messages panel gets the result.
+    /// Lets the user edit a message body in their editor. The Messages panel gets the result.
     case edit([UInt8], isJSON: Bool)
     /// Changes the muted problems of this broker.
     case mute(@Sendable (inout Mutes) -> Void)

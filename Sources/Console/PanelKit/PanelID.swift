@@ -42,11 +42,12 @@ package enum PanelID: String, CaseIterable, Sendable {
         }
     }
 
-    /// A number of its objects: "1 queue", "3 of 9 queues".
+    /// Formats how many of the panel's objects are shown, such as "1 queue" or "3 of 9 queues".
     package func count(_ count: Int, of total: Int) -> String {
-        let things = (total == 1 ? noun : nil) ?? plural
-        return count == total
-            ? "\(count.grouped) \(things)" : "\(count.grouped) of \(total.grouped) \(things)"
+        let singular = noun ?? plural
+        let things = total == 1 ? singular : plural
+        if count == total { return "\(count.grouped) \(things)" }
+        return "\(count.grouped) of \(total.grouped) \(things)"
     }
 }
 

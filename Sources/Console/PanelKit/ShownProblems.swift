@@ -11,7 +11,8 @@ package struct ShownProblems: Sendable {
     package let causeRefs: [ObjectRef]
     /// Every problem, keyed by its row in the Diagnosis panel. Each effect of a problem has a row of its own.
     package private(set) var lines: [ObjectRef: Verdict.Line] = [:]
-    private var byRow: [ObjectRef: [Problem]] = [:]
+    /// The problems that are not muted, keyed by each object that they affect.
+    private var problemsByRow: [ObjectRef: [Problem]] = [:]
 
     package init(_ verdict: Verdict = Verdict()) {
         self.verdict = verdict
@@ -22,36 +23,38 @@ package struct ShownProblems: Sendable {
             for effect in line.effects { lines[effect.ref] = Verdict.Line(problem: effect) }
         }
         for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
-            for ref in Self.rows(affectedBy: problem) { byRow[ref, default: []].append(problem) }
+            for ref in Self.rows(affectedBy: problem) { problemsByRow[ref, default: []].append(problem) }
         }
     }
 
-    /// Every row that a problem applies to. A queue leak applies to each of its queues, and a stream has a row in both
-    /// the Queues and the Streams panel.
+    /// Every row that a problem applies to: its subject, and the connections and channels that cause it. A queue leak
+    /// applies to each of its queues, and a stream has a row in both the Queues and the Streams panel.
     private static func rows(affectedBy problem: Problem) -> [ObjectRef] {
         let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
-        let streams =
-            [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
-        let clients = problem.cause.clients.flatMap {
-            [ObjectRef.connection($0.connection), $0.channel.map(ObjectRef.channel)]
+        let isAboutStream = problem.kind == .streamLag || problem.kind == .streamDuplicates
+        let streams = isAboutStream ? [ObjectRef.stream(problem.subject.id)] : []
+        var clients: Set<ObjectRef> = []
+        for client in problem.cause.clients {
+            clients.insert(.connection(client.connection))
+            if let channel = client.channel { clients.insert(.channel(channel)) }
         }
-        return subjects.compactMap(\.ref) + streams + Set(clients.compactMap { $0 })
+        return subjects.compactMap(\.ref) + streams + Array(clients)
     }
 
     /// The problems of an object that are not muted, with causes before their effects.
-    package subscript(ref: ObjectRef) -> [Problem] { byRow.isEmpty ? [] : byRow[ref] ?? [] }
+    package subscript(ref: ObjectRef) -> [Problem] { problemsByRow.isEmpty ? [] : problemsByRow[ref] ?? [] }
 }
 
 extension PanelContext {
     package var verdict: Verdict { problems.verdict }
-
 }
 
 extension Row {
     /// A copy of the row that takes its description and colour from `problems`, if any is a warning or worse.
     package func explained(by problems: [Problem]) -> Row {
+        guard let severity = problems.map(\.severity).max(), severity > .info else { return self }
         // A node keeps its own description, which is more detailed than that of its problem.
-        guard let severity = problems.map(\.severity).max(), severity > .info, ref.panel != .nodes else { return self }
+        guard ref.panel != .nodes else { return self }
         var row = self
         row.words = problems.prefix(2).map(\.sentence).joined(separator: " ")
         row.role = severity.role
@@ -79,7 +82,7 @@ extension Problem.Severity {
 }
 
 extension BrokerObject {
-    /// Nil for an object that no panel lists by this name.
+    /// The reference to this object's row in its panel; nil for an object that no panel lists by this name.
     package var ref: ObjectRef? {
         switch type {
         case .queue: .queue(id)
@@ -94,7 +97,6 @@ extension BrokerObject {
 }
 
 extension Problem {
-
     /// Identifies this problem's row in the Diagnosis panel.
     package var ref: ObjectRef {
         ObjectRef(
@@ -102,10 +104,10 @@ extension Problem {
             ObjectID(vhost: subject.vhost, name: "\(kind.rawValue) of \(subject.type.rawValue) \(subject.name)"))
     }
 
-    /// The object that actions apply to while the problem is selected. A queue leak has none, because its subject is a
-    /// name pattern.
+    /// The object that actions apply to while the problem is selected: its subject, or else the connection of the first
+    /// client that causes it. A queue leak has none, because its subject is a name pattern.
     package var target: ObjectRef? {
-        kind == .queueLeak ? nil : subject.ref ?? cause.clients.first.map { .connection($0.connection) }
+        guard kind != .queueLeak else { return nil }
+        return subject.ref ?? cause.clients.first.map { .connection($0.connection) }
     }
-
 }

@@ -20,6 +20,7 @@ package struct SnapshotDocument: Encodable {
         let monitor = state.monitor
         state.panelType.write(state, to: &self)
         recordMissing(panel.name, monitor.hidden(from: panel))
+        // The list of contexts covers several brokers, and each of its rows names its own endpoint.
         if panel != .contexts { add("endpoint", monitor.endpoint) }
         add("missing", missing)
     }
@@ -47,6 +48,8 @@ package struct SnapshotDocument: Encodable {
     /// Records why a part is missing or incomplete. An earlier reason is kept, and nil records nothing.
     package mutating func recordMissing(_ name: String, _ reason: String?) {
         guard let reason else { return }
-        missing = [name: reason].merging(missing ?? [:]) { $1 }
+        var reasons = missing ?? [:]
+        if reasons[name] == nil { reasons[name] = reason }
+        missing = reasons
     }
 }

@@ -25,7 +25,9 @@ extension Action {
     var panelsForNameLookup: [PanelID] {
         switch naming {
         case .none: []
+        // The action applies to an object, so search every panel whose detail view offers it, except Diagnosis.
         case .target: PanelID.allCases.filter { $0 != .diagnosis && KeyScope.detail($0).offers(self) }
+        // The action opens a panel, as in `:queues NAME`, so search only that panel.
         case .object: PanelID.allCases.filter { $0.name == name }
         }
     }

@@ -9,6 +9,7 @@ extension ConsoleState {
     /// Carries out an action that is common to all panels.
     mutating func performCommon(_ action: Action) -> [Effect] {
         if let step = action.step { return move(step) }
+        // An action that is named after a panel shows that panel, and closes any detail view that was open in it.
         if let panel = PanelID(rawValue: action.name) {
             self[panel].opened = nil
             return show(panel)
@@ -43,6 +44,7 @@ extension ConsoleState {
         case .undo: askUndo()
         case .stopMove: return stopActivity()
         case .pause:
+            // One key toggles a replay, and also either returns from the past to live data or toggles the polling.
             playback?.isPlaying.toggle()
             let wasShowingPast = leavePast()
             return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]
@@ -66,6 +68,7 @@ extension ConsoleState {
         return []
     }
 
+    /// Saves the recent states of the broker, and the events of the same period, as a recording.
     private mutating func savePast() -> [Effect] {
         var past = past
         past.finishPendingMoment()

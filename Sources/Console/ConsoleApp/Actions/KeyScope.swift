@@ -18,7 +18,7 @@ enum KeyScope: Hashable, Sendable {
     var isDetail: Bool { if case .detail = self { true } else { false } }
 
     /// The actions that are offered here, in the order in which the help lists them.
-    var actions: [Action] { Self.actions[self] ?? [] }
+    var actions: [Action] { Self.actionsByPlace[self] ?? [] }
 
     /// Whether an action applies here.
     func offers(_ action: Action) -> Bool { actions.contains(action) }
@@ -31,14 +31,13 @@ enum KeyScope: Hashable, Sendable {
         }
     }
 
-    private static let actions = Dictionary(
-        uniqueKeysWithValues: all.map { place in
-            (
-                place,
-                PanelID.allCases.map(Action.show) + Action.navigation.filter(place.isInScope) + place.panelActions
-                    + Action.console.filter(place.isInScope)
-            )
-        })
+    private static let actionsByPlace: [KeyScope: [Action]] = Dictionary(
+        uniqueKeysWithValues: all.map { place in (place, place.collectActions()) })
+
+    private func collectActions() -> [Action] {
+        let panelOpeners = PanelID.allCases.map(Action.show)
+        return panelOpeners + Action.navigation.filter(isInScope) + panelActions + Action.console.filter(isInScope)
+    }
 
     /// The actions that the panel adds to the common ones.
     var panelActions: [Action] {
@@ -48,6 +47,7 @@ enum KeyScope: Hashable, Sendable {
         }
     }
 
+    /// Whether a common action applies here. An action that panels must list themselves is left to ``panelActions``.
     private func isInScope(_ action: Action) -> Bool {
         switch action.scope {
         case .panelsThatNameIt: false

@@ -6,9 +6,10 @@ extension ConsoleState {
     /// The panels for features that this broker lacks. They are left out of the tabs, menus, help and completions, but
     /// their keys and commands still explain why they are unavailable.
     var hiddenPanels: [PanelID] {
-        PanelID.allCases.filter { other in
-            guard other != panel else { return false }
-            return other.needs.contains { $0.isFeature && $0.refusal(self) != nil }
+        PanelID.allCases.filter { candidate in
+            let isOpen = candidate == panel
+            guard !isOpen else { return false }
+            return candidate.needs.contains { need in need.isFeature && need.refusal(self) != nil }
         }
     }
 

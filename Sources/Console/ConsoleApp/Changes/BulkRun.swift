@@ -14,7 +14,9 @@ struct BulkRun: Sendable {
     var waiting: ArraySlice<Mutation>
     /// The change that was sent last. Results of other changes do not belong to this run.
     var sent: Mutation?
+    /// The number of changes that have ended, including those that failed.
     var done = 0
+    /// The number of messages that the changes have deleted.
     var removed = 0
     var failed = 0
     var firstError: String?
@@ -44,16 +46,16 @@ struct BulkRun: Sendable {
         case .success(.moved(let tally, let order)) where tally.isComplete:
             moved = (moved?.tally.followed(by: tally) ?? tally, order)
         case .success(.moved(let tally, let order)):
-            let queue = undo == nil ? "\(order.from.name): " : ""
-            recordFailure(queue + tally.summary(for: order))
+            let queuePrefix = undo == nil ? "\(order.from.name): " : ""
+            recordFailure(queuePrefix + tally.summary(for: order))
             // If lines of the file remain to be restored, the undo is offered again and resumes there.
             isRestored = tally.nextLine == nil
         case .success(.converted(let conversion)):
-            let words = "\(conversion.names.queue.name): \(conversion.words)"
+            let summary = "\(conversion.names.queue.name): \(conversion.words)"
             if conversion.problem != nil {
-                recordFailure(words)
+                recordFailure(summary)
             } else if !conversion.caveats.isEmpty {
-                caveats.append(words)
+                caveats.append(summary)
             }
         case .success: break
         case .failure(let error): recordError(error)
@@ -65,8 +67,8 @@ struct BulkRun: Sendable {
         recordFailure(error.message)
         // Each further change would wait just as long, and the broker might still apply it at any later time.
         if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-        // The step of the undo that restores the object has failed. Stop, because the later steps depend on that
-        // object.
+        // An undo restores its object in its first step, and any messages in a job. If such a step fails, stop, because
+        // the later steps depend on it.
         let isRestoringStep = done == 1 || sent?.job != nil
         if undo != nil, isRestoringStep {
             isRestored = false
@@ -116,9 +118,12 @@ struct BulkRun: Sendable {
 
     /// What became of the messages so far, to append to the status; empty if there is nothing to say.
     private var details: String {
-        let messageCounts =
-            removed > 0
-            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.summary(for: $0.order) } ?? ""
+        var messageCounts = ""
+        if removed > 0 {
+            messageCounts = ", \(removed.grouped) messages deleted"
+        } else if let moved {
+            messageCounts = ", " + moved.tally.summary(for: moved.order)
+        }
         return messageCounts + caveats.map { "; " + $0 }.joined()
     }
 }

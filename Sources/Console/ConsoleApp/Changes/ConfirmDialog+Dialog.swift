@@ -8,9 +8,9 @@ import WarrenTerminal
 extension ConfirmDialog: ConsoleDialog {
     package var hints: [KeyHint] {
         var hints: [KeyHint] = [("esc", "cancel"), ("tab", "next"), ("enter", "choose")]
-        if let index = copyOption, focus == .cancel || focus == .confirm {
-            hints.append(("space", options[index].label))
-        }
+        // While a button has the focus, Space toggles the option to keep a copy.
+        let isButtonFocused = focus == .cancel || focus == .confirm
+        if let index = copyOption, isButtonFocused { hints.append(("space", options[index].label)) }
         return hints + (isConfirmedByY ? [("y", "confirm")] : [])
     }
     package var resources: Set<Resource> { mutation.resources }
@@ -77,10 +77,10 @@ extension ConfirmDialog: ConsoleDialog {
         let words = mutation.words
         let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
         let request = typingReason == .always ? "Type" : "\(reason): type"
-        let name =
-            mutation.target.name == words.title || words.isAboutQueue
-            ? "the \(words.noun)'s name" : mutation.target.name
-        var lines = [.empty] + DialogLine.wrap("\(request) \(name) to confirm.", .warning, width)
+        // Spell out the name only if it is not obvious from the title above.
+        let isNameObvious = mutation.target.name == words.title || words.isAboutQueue
+        let whatToType = isNameObvious ? "the \(words.noun)'s name" : mutation.target.name
+        var lines = [.empty] + DialogLine.wrap("\(request) \(whatToType) to confirm.", .warning, width)
         lines.append(.field("name", typedName, isFocused: focus == .name))
         if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         return lines
@@ -108,6 +108,7 @@ extension ConfirmDialog: ConsoleDialog {
 extension ConsoleState {
     /// The line of a dialog that names the AMQP address; none if the address is unknown.
     var amqpAddressLines: [DialogLine] {
-        settings.amqpAddress(monitor.endpoint, monitor.overview.value).map { [.text("over AMQP at \($0)", .dim)] } ?? []
+        guard let address = settings.amqpAddress(monitor.endpoint, monitor.overview.value) else { return [] }
+        return [.text("over AMQP at \(address)", .dim)]
     }
 }

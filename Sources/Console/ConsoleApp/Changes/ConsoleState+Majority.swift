@@ -24,6 +24,7 @@ extension ConsoleState {
         let monitor = liveMonitor
         guard monitor.capabilities?.needsMajorityForDefinitions == true else { return nil }
         let nodes = monitor.cluster.nodes
+        // With a single endpoint the console cannot switch nodes, so the node that it talks to must be in the majority.
         if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
             [.cutOff, .minority].contains(monitor.cluster[name]?.state)
         {

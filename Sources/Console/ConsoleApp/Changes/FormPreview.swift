@@ -42,14 +42,17 @@ extension ConsoleState {
     func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt
-        guard !radius.needsTypedName, age <= BlastRadius.maxAge else { return false }
+        let isCurrent = age <= BlastRadius.maxAge
+        guard !radius.needsTypedName, isCurrent else { return false }
         if radius.isHarmless { return true }
-        guard age >= .confirmDelay else { return false }
+        let wasShownLongEnough = age >= .confirmDelay
+        guard wasShownLongEnough else { return false }
+        // An unknown number of lost messages (nil) also counts as a possible deletion.
         let mayDelete = radius.lostMessages != 0 || radius.effects.lostMessages > 0
         return form.focus == form.submit || !mayDelete
     }
 
-    /// The lines above the fields of a form.
+    /// The lines above the fields of a form: its summary, followed by what submitting it would do.
     func previewLines(of form: Form, width: Int) -> [DialogLine] {
         var phrases: [Phrase] = form.summary.map { ($0, .text) }
         if let mutation = form.previewed {

@@ -9,9 +9,11 @@ import WarrenTerminal
 extension StatusMessage {
     /// The message for moves whose process was killed before they finished.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
-        StatusMessage(
-            outcome: .failed,
-            text: moves.map { $0.interruption { TextWidth.cutMiddle($0, 40) } }.joined(separator: "; "))
+        let maxDestinationWidth = 40
+        let warnings = moves.map { move in
+            move.interruption(shortening: { destination in TextWidth.cutMiddle(destination, maxDestinationWidth) })
+        }
+        return StatusMessage(outcome: .failed, text: warnings.joined(separator: "; "))
     }
 
     /// The message while a change is in progress.
@@ -59,6 +61,7 @@ extension MoveTally {
     var outcome: StatusMessage.Outcome {
         if problem != nil || unsure > 0 { return .failed }
         let mayHaveMovedAny = moved > 0 || isEstimate
-        return isComplete && atRisk.isEmpty && mayHaveMovedAny ? .accepted : .warning
+        let isFullSuccess = isComplete && atRisk.isEmpty && mayHaveMovedAny
+        return isFullSuccess ? .accepted : .warning
     }
 }

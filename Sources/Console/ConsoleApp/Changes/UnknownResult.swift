@@ -69,22 +69,25 @@ extension ConsoleState {
         guard !unknownResults.isEmpty else { return [] }
         let lacksMajority = missingMajority != nil
         var effects: [Effect] = []
-        for place in unknownResults.indices {
-            if lacksMajority { unknownResults[place].absentSince = nil }
-            guard !lacksMajority, let due = unknownResults[place].nextCheck, due <= now else { continue }
-            unknownResults[place].nextCheck = nil
-            effects.append(.verify(unknownResults[place].mutation))
+        for index in unknownResults.indices {
+            if lacksMajority { unknownResults[index].absentSince = nil }
+            guard !lacksMajority, let due = unknownResults[index].nextCheck, due <= now else { continue }
+            unknownResults[index].nextCheck = nil
+            effects.append(.verify(unknownResults[index].mutation))
         }
         return effects
     }
 
-    /// Records the result of a check. `isDone` is nil if the check was inconclusive.
+    /// Records whether a check found the change applied; `isDone` is nil if the check was inconclusive. Once the change
+    /// is seen, or has been missing for ``UnknownResult/patience``, the console reports the result and stops tracking
+    /// it.
     mutating func recordVerification(of mutation: Mutation, isDone: Bool?) -> [Effect] {
-        guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
-        var result = unknownResults[place]
+        guard let index = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
+        var result = unknownResults[index]
+        // A missing change counts as absent only if current data shows a majority. Otherwise it may still be applied.
         let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
         result.recordCheck(isAbsent: isDone == false && hasMajority, at: now)
-        unknownResults[place] = result
+        unknownResults[index] = result
         if isDone == true {
             let age = Figures.age(now - result.since)
             status = StatusMessage(outcome: .accepted, text: "\(result.title): applied, confirmed after \(age)")
@@ -96,7 +99,7 @@ extension ConsoleState {
         } else {
             return []
         }
-        unknownResults.remove(at: place)
+        unknownResults.remove(at: index)
         return [.monitor(.refresh)]
     }
 }

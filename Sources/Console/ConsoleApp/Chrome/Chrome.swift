@@ -8,9 +8,10 @@ enum Chrome {
         let layout = ChromeLayout(canvas.size)
         Header(state).draw(row: layout.header, &canvas)
         drawTabs(state, row: layout.tabs, &canvas)
-        var top = layout.footer
-        for note in state.footnotes(on: canvas.size) { top = note.draw(row: top - 1, &canvas) }
-        if let row = layout.activity { drawActivity(state, row: min(row, top - 1), &canvas) }
+        // The notes stack upwards from the footer, and push the activity line up if they reach its row.
+        var topOfNotes = layout.footer
+        for note in state.footnotes(on: canvas.size) { topOfNotes = note.draw(row: topOfNotes - 1, &canvas) }
+        if let row = layout.activity { drawActivity(state, row: min(row, topOfNotes - 1), &canvas) }
         if !state.isSnapshot { Footer(state, width: canvas.size.columns).draw(row: layout.footer, &canvas) }
     }
 
@@ -18,8 +19,8 @@ enum Chrome {
     /// may be a message move, a drill or a tail, and a move takes precedence.
     private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         guard let line = state.activityLine else { return }
-        let words = TextWidth.cutEnd(line, canvas.size.columns - 6)
-        canvas.put(" \(words) ", .title, column: 2, row: row)
+        let text = TextWidth.cutEnd(line, canvas.size.columns - 6)
+        canvas.put(" \(text) ", .title, column: 2, row: row)
     }
 
     private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
@@ -56,6 +57,7 @@ extension ConsoleState {
         }
         let tourNote = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
         var status = shownStatus
+        // Shorten the node names in a warning if it would not fit otherwise.
         if let warning = status, warning.outcome == .warning {
             status?.text = nodeNames.fit(warning.text, size.columns)
         }

@@ -5,7 +5,8 @@ extension Footer {
     /// Creates the footer. It shows the keys of the open dialog or, if no dialog is open, the available actions in the
     /// order of their `footerRank`.
     init(_ state: ConsoleState, width: Int) {
-        if let hints = state.dialog?.hints ?? state.opening.map({ _ in [("esc", "cancel")] }) {
+        let openingContextHints: [KeyHint]? = state.opening == nil ? nil : [("esc", "cancel")]
+        if let hints = state.dialog?.hints ?? openingContextHints {
             // The hint that confirms a change is placed far from the hints that start one, so that a double click
             // cannot hit both.
             let confirmHints = state.dialog?.preparesChange == true ? hints.filter { $0.key == "y" } : []
@@ -15,8 +16,8 @@ extension Footer {
         func hint(_ action: Action) -> KeyHint { (state.keyName(of: action), action.label) }
         let actions = state.keyScope.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
         // Actions of rank 0 are always shown, at the right. The others fill the remaining room from the left.
-        let rankedActions = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
-            .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }
+        func rank(_ action: Action) -> Int { action.footerRank ?? 0 }
+        let rankedActions = actions.filter { rank($0) > 0 && $0 != .show(state.panel) }.sorted { rank($0) < rank($1) }
         let leftActions = rankedActions.lazy.filter { state.refusal(of: $0) == nil }
         let showsBack = state.keyScope.isDetail || state.panel == .messages
         let rightActions: [Action] = (showsBack ? [.back] : []) + actions.filter { $0.footerRank == 0 }

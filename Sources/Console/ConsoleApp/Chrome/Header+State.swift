@@ -50,10 +50,10 @@ extension Header {
         if excess > 0, let firstText = problems.first?.text {
             problems[0].text = TextWidth.cutEnd(firstText, max(1, TextWidth.of(firstText) - excess))
         }
-        self.init(left: Self.left(state, brevity), right: problems + [status])
+        self.init(left: Self.leftPieces(state, brevity), right: problems + [status])
     }
 
-    private static func left(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
+    private static func leftPieces(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
         let pieces: [Piece?] = [
             namePiece(state, brevity),
             state.settings.label.map { Piece(text: $0, role: .badge) },
@@ -111,6 +111,7 @@ extension Header {
         return Piece(text: user.name, role: .dim)
     }
 
+    /// How many nodes are serving, as in "nodes 2/3"; nil if the total number of nodes is not known.
     private static func nodeCountPiece(_ cluster: Cluster) -> Piece? {
         let nodes = cluster.nodes
         guard !nodes.isEmpty, cluster.hasAllNodes else { return nil }
@@ -136,22 +137,24 @@ extension Header {
         let isShort = brevity.contains(.words)
         let nodeProblems = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
         let isAnswering = monitor.status == .live || monitor.status == .stale
+        // Nodes that are polled individually can reveal problems even while the endpoint does not answer.
         let knowsNodeProblems = monitor.cluster.isAsked && !nodeProblems.isEmpty
         guard isAnswering || knowsNodeProblems else { return [] }
         var pieces: [Piece] = []
         if let piece = nodeProblemsPiece(nodeProblems, state) { pieces.append(piece) }
+        // Problems of the broker and its nodes are not counted again, because the header names them separately.
         pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
             Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
         }
         let mutedPieces = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
         let lacksEssentialData = verdict.notChecked.contains { $0.isEssential && !$0.isInProgress }
         if lacksEssentialData {
-            let hasNodes = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
-            return pieces + [Piece(text: hasNodes ? "queues –" : "alarms –", role: .dim)]
+            // Name what could not be checked: the queues if the nodes' figures are known, and otherwise the alarms.
+            let hasNodeFigures = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
+            return pieces + [Piece(text: hasNodeFigures ? "queues –" : "alarms –", role: .dim)]
         }
-        guard pieces.isEmpty else { return pieces + (isShort ? [] : mutedPieces) }
-        guard mutedPieces.isEmpty else { return mutedPieces }
-        return noProblemPieces(state, isShort: isShort)
+        if !pieces.isEmpty { return isShort ? pieces : pieces + mutedPieces }
+        return mutedPieces.isEmpty ? noProblemPieces(state, isShort: isShort) : mutedPieces
     }
 
     /// Describes the node problem if there is only one, and summarises them if there are several; nil if there are
@@ -159,11 +162,12 @@ extension Header {
     private static func nodeProblemsPiece(_ nodeProblems: [Problem], _ state: ConsoleState) -> Piece? {
         guard let first = nodeProblems.first, let severity = nodeProblems.map(\.severity).max() else { return nil }
         let maxWidth = 26
-        let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), maxWidth), maxWidth)
+        let withFittedNames = state.nodeNames.fit(state.shortDescription(of: first), maxWidth)
+        let firstProblemText = TextWidth.cutMiddle(withFittedNames, maxWidth)
         let countText =
             nodeProblems.allSatisfy { $0.kind == .alarm }
             ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
-        let summary = nodeProblems.count == 1 ? name : state.monitor.cluster.absentNodes ?? countText
+        let summary = nodeProblems.count == 1 ? firstProblemText : state.monitor.cluster.absentNodes ?? countText
         return Piece(text: "\(severity.sign) \(summary)", role: severity.role)
     }
 
@@ -179,7 +183,8 @@ extension Header {
         return isShort ? [] : [Piece(text: text, role: .dim)]
     }
 
-    /// The status at the right end of the header. It says whether the data is live and, if not, how old it is.
+    /// The status at the right end of the header. It says whether the data is live and, if not, how old it is. In a
+    /// replay it shows the recorded time and the playback speed instead.
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
         let ageText = state.dataAge.age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
@@ -228,13 +233,14 @@ extension ConsoleState {
     fileprivate var configuredContext: ContextLabel? { settings.context.flatMap { $0.isConfigured ? $0 : nil } }
 
     /// The problem of a node in few words: "memory rabbit@mq-1".
-    fileprivate func brief(_ problem: Problem) -> String {
+    fileprivate func shortDescription(of problem: Problem) -> String {
         let name = problem.subject.name
         if problem.kind == .nodeDown, let node = monitor.cluster.nodes.first(where: { $0.name == name }) {
             return stateSummary(of: node)
         }
+        guard problem.kind == .alarm else { return "partition \(name)" }
         let alarms = monitor.nodes.value?.first { $0.name == name }.map(NodeRows.alarms) ?? []
-        return "\(problem.kind == .alarm ? alarms.first ?? "alarm" : "partition") \(name)"
+        return "\(alarms.first ?? "alarm") \(name)"
     }
 
     /// When the panel's data arrived, whether it is stale, and the last error.
@@ -250,6 +256,7 @@ extension ConsoleState {
     package var problem: String? {
         // The Contexts panel shows a problem and an age in each of its rows, so it needs no overall message.
         if panel == .contexts { return nil }
+        // While the broker's lists are stalled, that is the explanation in every panel except Events.
         if let note = heldListsNote { return panel == .events ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {

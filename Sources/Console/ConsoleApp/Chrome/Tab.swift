@@ -29,7 +29,9 @@ struct Tab {
         let leastNeeded: [PanelID] = [.consumers, .policies, .channels, .connections]
         // Each tab is preceded by one blank column.
         func totalWidth() -> Int { tabs.reduce(0) { $0 + 1 + $1.columns.count } }
-        for panel in leastNeeded + PanelID.allCases.reversed() where panel != state.panel && totalWidth() > width {
+        // If leaving out the least needed tabs is not enough, drop the others from the right.
+        let removalOrder: [PanelID] = leastNeeded + PanelID.allCases.reversed()
+        for panel in removalOrder where panel != state.panel && totalWidth() > width {
             tabs.removeAll { $0.action.name == panel.name }
         }
         var previousEnd = 0
@@ -48,8 +50,9 @@ struct Tab {
         var tabs = PanelID.allCases.filter { $0.key != nil && !hiddenPanels.contains($0) }.map {
             Tab(.show($0), $0.type.title.tab, isOpen: $0 == openPanel, state)
         }
-        tabs.append(
-            Tab(.panels, openPanel.key == nil ? openPanel.type.title.tab : "More", isOpen: openPanel.key == nil, state))
+        let openPanelLacksTab = openPanel.key == nil
+        let menuTitle = openPanelLacksTab ? openPanel.type.title.tab : "More"
+        tabs.append(Tab(.panels, menuTitle, isOpen: openPanelLacksTab, state))
         return tabs
     }
 }

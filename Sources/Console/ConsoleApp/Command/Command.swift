@@ -43,12 +43,14 @@ extension Command {
         let name = text.prefix { !$0.isWhitespace }
         if name.isEmpty { return nil }
         let rest = text.dropFirst(name.count).drop(while: \.isWhitespace)
+        // Trim the trailing whitespace.
         let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
         if name == "q!", argument.isEmpty { return .quitNow }
         let entry = try CommandTable.entry(named: String(name))
         let action = Action.named(entry.name)
         if argument.isEmpty {
             if let action { return .action(action) }
+            // `:context` without a name lists the contexts.
             if entry.argument == .context { return .action(.show(.contexts)) }
             throw CommandError(":\(entry.name) requires \(entry.argument?.words ?? "an argument").")
         }

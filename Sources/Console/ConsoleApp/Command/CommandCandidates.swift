@@ -16,9 +16,12 @@ struct CommandCandidates: CommandCompleting {
 
     func takesArgument(_ name: String) -> Bool { CommandTable.withArgument.contains { $0.name == name } }
 
+    /// The whole lines that a partly typed line can be completed to: command names until a space is typed, and then the
+    /// command with each matching argument.
     func completions(of line: String) -> [String] {
         let name = line.prefix { !$0.isWhitespace }
-        guard name.endIndex < line.endIndex else {
+        let isNameFinished = name.endIndex < line.endIndex
+        guard isNameFinished else {
             return CommandTable.entries.map(\.name).filter { $0.hasPrefix(line) && !hidden.contains($0) }
         }
         guard let entry = try? CommandTable.entry(named: String(name)) else { return [] }

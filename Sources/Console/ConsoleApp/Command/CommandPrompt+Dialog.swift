@@ -16,13 +16,15 @@ extension CommandPrompt: ConsoleDialog {
         return []
     }
 
+    /// Draws the prompt, and one of three things above it: why the typed command cannot run now, its completions, or
+    /// what it does.
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let layout = ChromeLayout(canvas.size)
         canvas.putPrompt(":", field, row: layout.footer)
         canvas.fill(Rect(column: 0, row: layout.status, columns: canvas.size.columns, rows: 1), .text)
         let options = cycle?.options ?? state.commandCandidates.completions(of: field.text)
         let offersOtherText = options.count > 1 || options.contains { $0 != field.text }
-        if cycle == nil, let reason = reason(against: field.text, state) {
+        if cycle == nil, let reason = refusal(of: field.text, state) {
             canvas.put(TextWidth.cutEnd(reason, canvas.size.columns - 2), .dim, column: 1, row: layout.status)
         } else if offersOtherText {
             drawOptions(options, current: cycle?.place, row: layout.status, &canvas)
@@ -32,7 +34,7 @@ extension CommandPrompt: ConsoleDialog {
     }
 
     /// Why the typed command cannot be done here; `nil` if it can.
-    private func reason(against line: String, _ state: ConsoleState) -> String? {
+    private func refusal(of line: String, _ state: ConsoleState) -> String? {
         guard let action = Action.named(line), state.keyScope.offers(action) else { return nil }
         return state.refusal(of: action).map { "not now: \($0)" }
     }
@@ -57,17 +59,20 @@ extension CommandPrompt: ConsoleDialog {
     /// Draws as many options as fit, so that the current one is visible.
     private func drawOptions(_ options: [String], current: Int?, row: Int, _ canvas: inout Canvas) {
         let gap = 2
-        let words = options.map(Self.shortOption)
+        let labels = options.map(Self.shortOption)
         let availableWidth = canvas.size.columns - 2
         var firstVisible = 0
-        func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-gap) { $0 + TextWidth.of($1) + gap } }
+        func width(_ range: ClosedRange<Int>) -> Int {
+            let textWidth = labels[range].reduce(0) { $0 + TextWidth.of($1) }
+            return textWidth + gap * (range.count - 1)
+        }
         if let current {
             while firstVisible < current, width(firstVisible...current) > availableWidth { firstVisible += 1 }
         }
-        var pen = 1
-        for (place, word) in words.enumerated().dropFirst(firstVisible) {
-            guard pen + TextWidth.of(word) <= canvas.size.columns - 1 else { break }
-            pen += canvas.put(word, place == current ? .key : .dim, column: pen, row: row) + gap
+        var column = 1
+        for (index, label) in labels.enumerated().dropFirst(firstVisible) {
+            guard column + TextWidth.of(label) <= canvas.size.columns - 1 else { break }
+            column += canvas.put(label, index == current ? .key : .dim, column: column, row: row) + gap
         }
     }
 }

@@ -19,13 +19,14 @@ enum CommandTable {
             case .time: "a time of day, such as 14:02:10"
             case .onOff: "on or off"
             case .object(let panels):
-                "the name of "
-                    + panels.compactMap { $0.noun.map { "a\($0.hasPrefix("e") ? "n" : "") \($0)" } }
-                    .joined(separator: " or ")
+                "the name of " + panels.compactMap(\.noun).map(Self.withArticle).joined(separator: " or ")
             case .fault:
                 "crash, power-loss, pause, resume, isolate, heal or restart and a node, or cut, slow or heal and two nodes"
             }
         }
+
+        /// A panel's noun with its indefinite article: "a queue", "an exchange".
+        private static func withArticle(_ noun: String) -> String { noun.hasPrefix("e") ? "an \(noun)" : "a \(noun)" }
     }
 
     struct Entry: Hashable, Sendable {
@@ -72,6 +73,7 @@ enum CommandTable {
     static func entry(named typed: String) throws(CommandError) -> Entry {
         let name = aliases[typed] ?? typed
         let matches = entries.filter { $0.name.hasPrefix(name) }
+        // The entries are sorted, so a name that all other matches begin with comes first.
         if let shortest = matches.first, matches.allSatisfy({ $0.name.hasPrefix(shortest.name) }) { return shortest }
         guard !matches.isEmpty else {
             let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists them all."

@@ -53,6 +53,8 @@ extension ConsoleState {
         return []
     }
 
+    /// Shows only this vhost, or an error if the broker does not list it. From the overview, it also opens the Queues
+    /// panel.
     private mutating func pickVhost(named name: String) -> [Effect] {
         if let knownVhosts = monitor.vhosts.value, !knownVhosts.contains(where: { $0.name.exact == name.exact }) {
             let hint =
@@ -77,10 +79,15 @@ extension ConsoleState {
     }
 
     private mutating func setTour(isShown: Bool) {
-        if isShown, !settings.hasTour { status = .note("the tour is part of 'warren demo'") }
-        if isShown, settings.hasTour { tour = tour ?? Tour() } else { tour = nil }
+        if isShown, settings.hasTour {
+            tour = tour ?? Tour()
+            return
+        }
+        if isShown { status = .note("the tour is part of 'warren demo'") }
+        tour = nil
     }
 
+    /// Performs an action that was typed without an argument, or says where it works if it is not offered here.
     private mutating func run(_ action: Action) -> [Effect] {
         if keyScope.offers(action) { return perform(action) }
         // The open panel may have its own variant of the action: in Exchanges, `:delete` runs `delete-exchange`.
@@ -92,9 +99,10 @@ extension ConsoleState {
     }
 
     private mutating func unlock(_ name: String) {
+        let hasNoLock = !writeGuard.lock.isClosed(at: now) && writeGuard.lock.openFor(at: now) == nil
         if writeGuard.isReadOnly {
             status = .note("a read-only console cannot be unlocked")
-        } else if !writeGuard.lock.isClosed(at: now), writeGuard.lock.openFor(at: now) == nil {
+        } else if hasNoLock {
             status = .note("this endpoint is not locked")
         } else if writeGuard.lock.unlock(name, at: now) {
             status = .note("\(name) is unlocked for \(Figures.age(Lock.openTime))")

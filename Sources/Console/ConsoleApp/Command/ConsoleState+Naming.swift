@@ -18,11 +18,13 @@ extension ConsoleState {
         guard let target = matches.first else { return refuseUnknownName(name, for: action) }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.
-        if matchesByPanel.contains(matches), matches.contains(where: { $0.id != target.id }) {
+        let areMatchesLoaded = matchesByPanel.contains(matches)
+        if areMatchesLoaded, matches.contains(where: { $0.id != target.id }) {
             let vhosts = matches.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
             return refuse("\(matches.count) vhosts contain \(name). Select one first: \(vhosts).")
         }
         let effects = open(target)
+        // A command such as `:queues NAME` only opens the object.
         if case .object = action.naming { return effects }
         return effects + perform(action)
     }
@@ -46,7 +48,9 @@ extension ConsoleState {
         guard let listing = panel.listing else { return nil }
         // Only the open panel's data is polled, so the list of another panel may be out of date.
         let isPolled = panel.resources.isSubset(of: self.panel.resources)
-        if isPolled, listing.scope(self)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
+        let isListCompleteAndCurrent =
+            isPolled && listing.scope(self)?.isWhole == true && !listing.arranger.isFiltered(monitor)
+        if isListCompleteAndCurrent { return nil }
         return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
     }
 

@@ -14,14 +14,14 @@ package actor BrokerDirectory {
     /// The brokers that are open or being opened.
     private var brokers: [String: Task<ConsoleBroker, any Error>] = [:]
     /// The contexts whose login has succeeded at least once.
-    private var accepted: Set<String> = []
+    private var loggedInContexts: Set<String> = []
 
     /// Creates a directory. `first` is the broker that the console starts on, which is already open.
     package init(first: ConsoleBroker? = nil, open: @escaping Open) {
         self.open = open
         guard let first, let name = first.settings.context?.name else { return }
         brokers[name] = Task { first }
-        accepted = [name]
+        loggedInContexts = [name]
     }
 
     /// The broker of a context. No request is sent to it yet.
@@ -33,13 +33,15 @@ package actor BrokerDirectory {
         do {
             return try await opening.value
         } catch {
+            // Forget the failed attempt, unless another one has replaced it meanwhile.
             if brokers[name] == opening { brokers[name] = nil }
             if error is PasswordMissing { throw .passwordMissing }
             throw .notBegun(error is Tunnel.Failure ? EndpointError.tunnel : "the login", reason: "\(error)")
         }
     }
 
-    /// Opens the broker of a context, and returns it once it has answered a request.
+    /// Opens the broker of a context, and returns it once it has answered a request. With a typed `login`, the broker
+    /// is opened afresh even if it was opened before.
     func connect(to name: String, login: Login?) async -> Result<ConsoleBroker, EndpointError> {
         if let login { brokers[name] = Task { [open] in try await open(name, login) } }
         var reader = BrokerSummaryReader()
@@ -55,32 +57,33 @@ package actor BrokerDirectory {
             report(result)
             // A login that has never worked is not retried. Its password command may prompt the user each time, and
             // wrong passwords may lock the account.
-            if case .failure(let error) = result, error.isAboutLogin, await !accepted.contains(name) { return }
+            if case .failure(let error) = result, error.isAboutLogin, await !loggedInContexts.contains(name) { return }
             let pause = reader.pause(after: result)
             guard (try? await Task.sleep(for: pause)) != nil else { return }
         }
     }
 
-    /// Reads one summary of a context.
+    /// Opens the broker of a context if necessary, and reads one summary from it. It also records whether the login
+    /// worked.
     nonisolated func readSummary(
         of name: String, with reader: inout BrokerSummaryReader
     ) async -> Result<(broker: ConsoleBroker, summary: BrokerSummary), EndpointError> {
         do throws(EndpointError) {
             let broker = try await broker(named: name)
             let summary = try await reader.read(broker.endpoints)
-            await accept(name)
+            await recordSuccessfulLogin(name)
             return .success((broker, summary))
         } catch {
-            if error.isAboutLogin { await forgetLogin(name) }
+            if error.isAboutLogin { await forgetIfNeverLoggedIn(name) }
             return .failure(error)
         }
     }
 
-    private func accept(_ name: String) { accepted.insert(name) }
+    private func recordSuccessfulLogin(_ name: String) { loggedInContexts.insert(name) }
 
     /// Forgets a broker whose login has never worked, so that the next attempt reads the password again. The user may
     /// have corrected it by then.
-    private func forgetLogin(_ name: String) {
-        if !accepted.contains(name) { brokers[name] = nil }
+    private func forgetIfNeverLoggedIn(_ name: String) {
+        if !loggedInContexts.contains(name) { brokers[name] = nil }
     }
 }

@@ -20,6 +20,7 @@ struct OtherBrokers: Hashable, Sendable {
     /// The progress line of a move or other activity on one of those brokers.
     var activity: String?
 
+    /// Summarises the states that are off the screen. If several have an activity, the first one's is shown.
     init(_ states: [ConsoleState] = []) {
         for state in states {
             names.insert(state.contextName)
@@ -121,7 +122,9 @@ extension ConsoleState {
             to: label, user: user, refusal: isRefused ? "the broker does not accept this user or password" : nil, self)
     }
 
-    /// Takes this state off the screen. It still receives the answers of its broker.
+    /// Takes this state off the screen. It returns to live data, drops what only the visible state needs (dialog,
+    /// status, notifications), and stops the activities that must not run unseen. The state still receives the answers
+    /// of its broker.
     mutating func hide() -> [Effect] {
         _ = leavePast()
         closeDialog()
@@ -138,11 +141,13 @@ extension ConsoleState {
         commandHistory = other.commandHistory
         setContexts(other.settings.contexts)
         preferences.columns = other.preferences.columns
-        // A context that names its own theme keeps it.
-        if settings.themes.themes[0] == other.settings.themes.themes[0] { theme = other.theme }
+        // The first theme in a library is the configured one. A context that names its own theme keeps it.
+        let hasSameConfiguredTheme = settings.themes.themes[0] == other.settings.themes.themes[0]
+        if hasSameConfiguredTheme { theme = other.theme }
         bell = Bell(settings.notify)
         // The result of a change that has ended meanwhile stays on the screen.
         if status == nil { status = .note("Now on \(contextName)") }
+        // Open the panel that the user was looking at, unless that was the list of contexts or is unavailable here.
         let keepsPanel = other.panel == .contexts || other.panel == panel || refusal(of: .show(other.panel)) != nil
         return keepsPanel ? [] : show(other.panel)
     }

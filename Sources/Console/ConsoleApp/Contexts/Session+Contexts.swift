@@ -26,9 +26,9 @@ extension Session {
 
     /// Rings the bell and runs the notify command, if the user has enabled them.
     func notify(_ notice: Notice) {
-        guard let notify = broker.settings.notify else { return }
-        if notify.ringsBell { screen?.ringBell() }
-        guard let command = notice.command(notify) else { return }
+        guard let settings = broker.settings.notify else { return }
+        if settings.ringsBell { screen?.ringBell() }
+        guard let command = notice.command(settings) else { return }
         Task { [mailbox] in
             do throws(UserCommand.Failure) {
                 _ = try await command.run()
@@ -43,7 +43,7 @@ extension Session {
     /// context switch does, so the context may also be the embedded broker.
     var otherBrokers: OtherBroker.Reader {
         { [directory, brokersByURL] other throws(EndpointError) in
-            guard !other.isURL else {
+            if other.isURL {
                 guard let brokersByURL else { throw .notBegun("the comparison", reason: "use a context, not a URL") }
                 return try await brokersByURL(other)
             }

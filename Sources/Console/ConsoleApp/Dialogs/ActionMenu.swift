@@ -33,6 +33,7 @@ struct ActionMenu: ConsoleDialog {
         let hiddenPanels = state.hiddenPanels
         let availablePanels = PanelID.allCases.filter { !hiddenPanels.contains($0) }
         let panels = availablePanels.filter { $0.key == nil } + availablePanels.filter { $0.key != nil }
+        // Start on the open panel if it has no tab, and otherwise on the first line.
         let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
         return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
     }
@@ -75,13 +76,12 @@ struct ActionMenu: ConsoleDialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let keys = actions.map { Self.keyLabel(of: $0, state) }
-        let width = keys.map(TextWidth.of).max() ?? 0
-        let lines = actions.enumerated().map { place, action in
-            let reason = state.refusal(of: action)
+        let keyWidth = keys.map(TextWidth.of).max() ?? 0
+        let lines = actions.enumerated().map { index, action in
+            let refusal = state.refusal(of: action)
+            let text = refusal.map { "\(action.label): \($0)" } ?? action.description
             return DialogLine.choice(
-                TextWidth.padRight(keys[place], width + 1),
-                reason.map { "\(action.label): \($0)" } ?? action.description, isFocused: place == cursor,
-                isGrey: reason != nil)
+                TextWidth.padRight(keys[index], keyWidth + 1), text, isFocused: index == cursor, isGrey: refusal != nil)
         }
         canvas.putDialog(title, lines)
     }

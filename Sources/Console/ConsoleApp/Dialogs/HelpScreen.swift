@@ -8,10 +8,12 @@ import WarrenTerminal
 struct HelpScreen: ConsoleDialog {
     enum Line: Hashable {
         case head(String)
+        /// A line of an entry. It is barred, and drawn dimmed, if its action cannot be done now.
         case item(keys: String, text: String, isBarred: Bool)
         case empty
     }
 
+    /// An entry before it is wrapped into lines. `name` is the action's command, which only the search uses.
     private typealias Item = (keys: String, text: String, isBarred: Bool, name: String)
     private typealias Section = (title: String, items: [Item])
 
@@ -38,6 +40,7 @@ struct HelpScreen: ConsoleDialog {
         // These keys scroll or close the help even during a search. Without a search, all other keys come here too.
         case (.up, _), (.down, _), (.pageUp, _), (.pageDown, _), (.enter, _), (.control("c"), _), (_, nil):
             let count = Self.lines(for: state, width: state.size.columns, matching: search?.text ?? "").count
+            // The help closes on `?`, which opened it, and on any key for which `scroll` returns nil.
             guard key != "?", let top = key.scroll(top, rows: rows(in: state.size), count: count) else {
                 state.closeDialog()
                 return []
@@ -102,10 +105,12 @@ struct HelpScreen: ConsoleDialog {
         let (inside, keyWidth) = widths(columns)
         let words = search.lowercased().split(separator: " ")
         var lines: [Line] = []
-        for section in sections(state) + (words.isEmpty ? [] : otherPanels(state)) {
+        let searchedSections = sections(state) + (words.isEmpty ? [] : otherPanels(state))
+        for section in searchedSections {
             let items = section.items.filter { matches($0, words: words) }
             if items.isEmpty { continue }
-            lines += (lines.isEmpty ? [] : [.empty]) + [.head(section.title)]
+            if !lines.isEmpty { lines.append(.empty) }
+            lines.append(.head(section.title))
             lines += items.flatMap { wrappedLines(of: $0, textWidth: inside - keyWidth - 1) }
         }
         guard lines.isEmpty else { return lines }
@@ -126,15 +131,20 @@ struct HelpScreen: ConsoleDialog {
         }
     }
 
+    /// The entry for an action: its keys, or its command if it has no key, and its description with any `refusal`.
     private static func item(_ action: Action, _ state: ConsoleState, refusal: String? = nil) -> Item {
         let keys = state.settings.keys.keys(of: action).map(\.shortName).joined(separator: " ")
         let text = refusal.map { "\(action.description) – not now: \($0)" } ?? action.description
         return (keys.isEmpty ? ":\(action.name)" : keys, text, refusal != nil, action.name)
     }
 
+    /// The sections for the current view: its own actions, the sort column, the common actions by group, the legend,
+    /// and for a list its columns and filter syntax.
     private static func sections(_ state: ConsoleState) -> [Section] {
         func items(_ actions: [Action]) -> [Item] { actions.map { item($0, state, refusal: state.refusal(of: $0)) } }
-        func terms(_ terms: [(String, String)]) -> [Item] { terms.map { ($0, $1, false, "") } }
+        func terms(_ terms: [(String, String)]) -> [Item] {
+            terms.map { term, meaning in (keys: term, text: meaning, isBarred: false, name: "") }
+        }
         let panelActions = (state.keyScope.isDetail ? [] : [Action.open]) + state.keyScope.panelActions
         let commonActions = state.shownActions.filter { !panelActions.contains($0) }
         let listing = state.panel.listing

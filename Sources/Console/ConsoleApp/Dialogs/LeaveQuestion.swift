@@ -8,6 +8,7 @@ struct LeaveQuestion: ConsoleDialog {
 
     let way: Way
     let openedAt: Duration
+    /// Whether the Quit or Suspend button has the focus, instead of Stay.
     var focusesLeave = false
 
     let isConfirmedByY = true
@@ -22,13 +23,15 @@ struct LeaveQuestion: ConsoleDialog {
         case .tab, .backTab, .left, .right:
             state.dialog = LeaveQuestion(way: way, openedAt: openedAt, focusesLeave: !focusesLeave)
             return []
+        // Ignore answers until the user has had time to read the question.
         case _ where state.now - openedAt < .confirmDelay: return []
         case .enter: leaves = focusesLeave
         case "y", "n": leaves = key == "y"
         default: return []
         }
         state.closeDialog()
-        return leaves ? [way == .quit ? .quit : .suspend] : []
+        guard leaves else { return [] }
+        return [way == .quit ? .quit : .suspend]
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {

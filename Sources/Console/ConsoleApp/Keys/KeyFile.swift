@@ -38,7 +38,7 @@ struct KeyFile {
         var reader: KeyFile
         do throws(FileError) {
             reader = KeyFile(file: try YAMLFile(text, name: file))
-            try reader.read()
+            try reader.readAllActions()
         } catch {
             throw KeyFileErrors(errors: [error])
         }
@@ -52,18 +52,19 @@ struct KeyFile {
 
     private init(file: YAMLFile) { self.file = file }
 
-    private mutating func read() throws(FileError) {
+    private mutating func readAllActions() throws(FileError) {
         guard let root = file.root else { return }
         for field in try file.fields(of: root, at: nil, expected: "action names, each with its keys") {
             guard let action = Action.named(field.name) else {
                 errors.append(file.error(field.key, field.name, "there is no such action; : then Tab lists them all"))
                 continue
             }
-            read(field.value, of: action)
+            readKeys(field.value, of: action)
         }
     }
 
-    private mutating func read(_ node: Node, of action: Action) {
+    /// Reads the key or the list of keys of one action. Mistakes are collected in `errors`.
+    private mutating func readKeys(_ node: Node, of action: Action) {
         guard let texts = file.texts(of: node) else {
             errors.append(file.error(node, action.name, "a key or a list of keys is expected, such as [x, ctrl-d]"))
             return
@@ -82,7 +83,8 @@ struct KeyFile {
         }
     }
 
-    /// Why the name of a key is refused.
+    /// Why `name` is not accepted as a key: a terminal sends the same bytes for it as for another key, as with ctrl-i
+    /// and Tab, or there is no such key.
     private static func refusal(of name: String) -> String {
         for (letter, sameKey) in Key.indistinguishable {
             let names = ["ctrl-", "control-", "^"].map { "\($0)\(letter)" }

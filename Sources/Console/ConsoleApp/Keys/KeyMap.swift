@@ -19,11 +19,14 @@ package struct KeyMap: Sendable {
         "tree", "upgrade-fix", "upgrade-to", "user-permissions",
     ]
 
-    /// If the user has bound the new standard key of a moved action to something else, the user's binding wins.
+    /// Creates a map from the user's bindings. Each of the ``movedActions`` gives up those of its standard keys that
+    /// the user has bound to another action in the same panel or detail view.
     init(bindings userBindings: [Action: [Key]]) {
         var bindings = userBindings
         for action in Action.all where userBindings[action] == nil && Self.movedActions.contains(action.name) {
-            let bindingsInSamePlaces = userBindings.filter { $0.key.places.contains(where: action.places.contains) }
+            let bindingsInSamePlaces = userBindings.filter { boundAction, _ in
+                boundAction.places.contains(where: action.places.contains)
+            }
             let takenKeys = bindingsInSamePlaces.values.joined()
             bindings[action] = action.defaultKeys.filter { !takenKeys.contains($0) }
         }

@@ -19,7 +19,7 @@ package struct ConsoleBroker: Sendable {
     package var probe: (any ConfirmProbing)?
     /// Runs drills on this broker. These drills do not crash nodes.
     package var drills: (any DrillRunning)?
-    /// Called whenever the data needed by the screen changes. The argument says whether the cluster's timeline is
+    /// Called whenever the screen starts to need different data. The argument says whether the cluster's timeline is
     /// shown.
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after each frame, with the time that it took to draw.

@@ -24,19 +24,19 @@ final class ConsoleLoop {
     private static let pageWait: Duration = .milliseconds(8)
 
     private let screen: Screen
-    private let open: (ConsoleBroker) -> OpenBroker
+    private let openBroker: (ConsoleBroker) -> OpenBroker
     /// The broker on the screen.
     private var visibleBroker: OpenBroker
     /// The brokers that were on the screen before.
     private var hiddenBrokers: [OpenBroker] = []
     /// Warnings about messages at risk that arrived after the user had quit, and so were never shown; nil until the
     /// user quits.
-    private(set) var unseenResults: [String]?
+    private(set) var unseenWarnings: [String]?
 
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         self.screen = screen
-        open = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
-        visibleBroker = open(broker)
+        openBroker = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
+        visibleBroker = openBroker(broker)
         visibleBroker.session.recorder.writer = options.recording
     }
 
@@ -61,19 +61,22 @@ final class ConsoleLoop {
         }
     }
 
-    /// How long the loop may wait before the visible broker, or a hidden one with running work, needs a tick.
+    /// How long the loop may wait before the visible broker, or a hidden one with running work, needs a `.tick` event.
     private var timeToNextTick: Duration {
         let activeBrokers = [visibleBroker] + hiddenBrokers.filter(\.state.hasWork)
         let waits = activeBrokers.map { $0.state.nextTick - $0.session.client.now }
         return max(.zero, waits.min() ?? .zero)
     }
 
+    /// Draws the visible broker, and reports the time that this took to every broker's `onFrame` callback.
     private func draw() {
         visibleBroker.state.others = OtherBrokers(hiddenBrokers.map(\.state))
         let duration = ContinuousClock().measure { screen.draw(visibleBroker.state.render(screen.size)) }
         for broker in [visibleBroker] + hiddenBrokers { broker.session.broker.onFrame?(duration) }
     }
 
+    /// Passes the events in each broker's mailbox to its state. The results of changes on a hidden broker, and its
+    /// errors, also appear in the status line of the visible broker.
     private func receiveAnswers() {
         for broker in [visibleBroker] + hiddenBrokers {
             for event in broker.session.mailbox.drain() {
@@ -88,7 +91,8 @@ final class ConsoleLoop {
     /// Once the user has quit, keeps a finished change's warnings about messages at risk, to print them afterwards.
     private func collectUnseenWarnings(of event: ConsoleEvent) {
         guard case .performed(let mutation, .success(let result)) = event else { return }
-        unseenResults? += result.atRisk.map {
+        // Until the user quits, `unseenWarnings` is nil and this does nothing.
+        unseenWarnings? += result.atRisk.map {
             "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
         }
     }
@@ -96,11 +100,11 @@ final class ConsoleLoop {
     /// Switches to another context if the visible state has requested that.
     private func switchContextIfRequested() {
         guard let name = visibleBroker.session.wantedContext.take() else { return }
-        let newBroker = visibleBroker.session.lastOpenedBroker.take().flatMap {
-            $0.settings.context?.name == name ? $0 : nil
-        }
+        // The context is either open already and hidden, or the session has just connected to it.
+        let lastOpened = visibleBroker.session.lastOpenedBroker.take()
+        let newBroker = lastOpened?.settings.context?.name == name ? lastOpened : nil
         let hiddenBroker = hiddenBrokers.first { $0.state.contextName == name }
-        guard let next = hiddenBroker ?? newBroker.map(open) else {
+        guard let next = hiddenBroker ?? newBroker.map(openBroker) else {
             preconditionFailure("a state asks only for a context that is open or has just answered")
         }
         next.appear(after: visibleBroker)
@@ -114,7 +118,8 @@ final class ConsoleLoop {
     /// of a queue to stop. Then it saves each broker's events and preferences.
     private func finish() {
         let brokers = [visibleBroker] + hiddenBrokers
-        unseenResults = []
+        unseenWarnings = []
+        // Stop waiting for a context that is being opened, so that its answer cannot switch brokers now.
         visibleBroker.state.opening = nil
         for broker in brokers { broker.session.stop(&broker.state) }
         waitForRunningWork(on: brokers)
@@ -123,8 +128,9 @@ final class ConsoleLoop {
 
     /// Keeps drawing and receiving answers until no broker is busy or the time is up.
     private func waitForRunningWork(on brokers: [OpenBroker]) {
-        let hasJob = brokers.contains {
-            $0.state.feed?.isQueue == true || $0.state.activities.contains { !$0.stopsOnSwitch }
+        let hasJob = brokers.contains { broker in
+            let browsesQueue = broker.state.feed?.isQueue == true
+            return browsesQueue || broker.state.activities.contains { !$0.stopsOnSwitch }
         }
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
         func isBusy(_ broker: OpenBroker) -> Bool { broker.session.pendingChanges > 0 || broker.session.workers.isBusy }
@@ -145,6 +151,7 @@ private final class OpenBroker {
     var session: Session
     private let polling: Task<Void, Never>
 
+    /// Creates the state and the session, restores the events and preferences of earlier runs, and starts polling.
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         let mailbox = Mailbox<ConsoleEvent>(waker: waker)
         var settings = broker.settings
@@ -176,6 +183,8 @@ private final class OpenBroker {
 
     func update(_ event: ConsoleEvent) { session.update(&state, event) }
 
+    /// Puts the broker on the screen in place of `other`. It resumes polling, and takes over the terminal's size,
+    /// because a hidden broker gets no resize events.
     func appear(after other: OpenBroker) {
         session.client.send(.rest(false))
         update(.resize(other.state.size))

@@ -58,7 +58,7 @@ package struct ConsoleRunner {
         defer { screen.close() }
         defer { UserCommand.killDetached() }
         let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
-        defer { unseenWarnings = loop.unseenResults ?? [] }
+        defer { unseenWarnings = loop.unseenWarnings ?? [] }
         return loop.run(after: interruptedMoves())
     }
 }
@@ -86,7 +86,9 @@ struct Session {
     let actionLog: ActionLog
     /// Opens the other brokers.
     let directory: BrokerDirectory
+    /// Reads the definitions of a broker that is named by a URL; nil if that is not supported.
     let brokersByURL: OtherBroker.Reader?
+    /// Runs drills on a throw-away cluster.
     let scratchDrills: (any DrillRunning)?
     var recorder: Recorder
     let workers = Workers()
@@ -113,11 +115,12 @@ struct Session {
         return hasQuit ? .quit : nil
     }
 
+    /// Applies an event to the state, carries out the effects that result, and saves what has changed.
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
         updateBookkeeping(for: event)
-        let preferences = state.preferences
+        let oldPreferences = state.preferences
         let effects = state.update(event, at: client.now)
-        if state.preferences != preferences { savedPreferences = savedPreferences ?? preferences }
+        if state.preferences != oldPreferences, savedPreferences == nil { savedPreferences = oldPreferences }
         for effect in effects { run(effect, &state) }
         save(&state)
     }
@@ -126,6 +129,7 @@ struct Session {
     private mutating func updateBookkeeping(for event: ConsoleEvent) {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
+        // A purge that keeps a copy moves the messages to a file, so its result is `.moved`.
         if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
             mutation.kind == .purge
         {
@@ -134,7 +138,8 @@ struct Session {
         if case .contextOpened(_, .success(let other)) = event { lastOpenedBroker = other }
     }
 
-    /// Writes the new events, the recording and the preferences.
+    /// Writes the new events, the recording and the preferences. Pass `isLast` when the console is ending, so that
+    /// nothing is postponed and the recording is closed.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
         // Saving the preferences blocks on the disk, so it waits until the user stops typing.
         let isUserIdle = state.now - state.inputAt >= ConsoleState.restTime
@@ -148,7 +153,10 @@ struct Session {
         }
     }
 
+    /// Carries out an effect. Slow work runs in a task, which posts its result to the mailbox.
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
+        // Three commands matter to others besides the monitor: the workers refresh too, the event loop postpones
+        // drawing until a requested page arrives, and the demo learns whether the timeline is shown.
         if effect == .monitor(.refresh) { workers.refresh() }
         if case .monitor(.list) = effect { awaitsPage = true }
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
@@ -178,6 +186,8 @@ struct Session {
         Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
     }
 
+    /// Hands the terminal to the user's editor, and blocks until the editor exits. The terminal may have been resized
+    /// meanwhile, so its size is posted afterwards.
     private mutating func runEditor(on text: [UInt8], isJSON: Bool, _ state: inout ConsoleState) {
         guard let screen else { return }
         let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
@@ -186,6 +196,7 @@ struct Session {
         mailbox.post(.resize(screen.size))
     }
 
+    /// What changes and the requests of panels need in order to work on this broker.
     private var services: BrokerServices {
         BrokerServices(
             endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
@@ -194,6 +205,7 @@ struct Session {
             post: { [mailbox] in mailbox.post(.news($0)) })
     }
 
+    /// Reads the blast radius of a change from the broker, and posts it with the ticket of the dialog that asked.
     private func reread(_ mutation: Mutation, _ ticket: Ticket) {
         let endpoint = client.endpoint
         let mailbox = mailbox
@@ -201,7 +213,9 @@ struct Session {
     }
 
     /// Logs the change, makes it, and logs its result. The change is not made if it cannot be logged, or if the
-    /// endpoint in use is no longer the one on the screen.
+    /// endpoint in use is no longer the one on the screen, which is `address`.
+    ///
+    /// - Returns: The task that makes the change; nil if the endpoint has changed.
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
         let context = services
         let mailbox = mailbox
@@ -239,7 +253,7 @@ struct Session {
     /// Stops the work on the broker before the console ends. Running changes still report their results.
     mutating func stop(_ state: inout ConsoleState) {
         if let probe = state.prepareToExit() {
-            // Stopping the probe deletes its queues.
+            // Stopping the confirm probe deletes its queues. Count that as a pending change, so that quitting waits.
             pendingChanges += 1
             let client = client
             let mailbox = mailbox

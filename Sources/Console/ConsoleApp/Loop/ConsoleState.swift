@@ -74,9 +74,12 @@ package struct ConsoleState: PanelContext {
     /// The guided tour; nil if there is none or the user has hidden it.
     var tour: Tour?
     var trail = Trail()
+    /// How much time the charts show: the user's choice or, by default, ten minutes if the broker keeps a history and
+    /// one minute if it does not.
     package var chartSpan: ChartSpan {
         chosenSpan ?? (monitor.capabilities?.keepsHistory == true ? .tenMinutes : .minute)
     }
+    /// Nil until the user has chosen a span.
     var chosenSpan: ChartSpan?
     /// Whether tables keep all their columns and are scrolled sideways.
     var showsAllColumns = false
@@ -124,6 +127,7 @@ package struct ConsoleState: PanelContext {
         set { lists[panel] = newValue }
     }
 
+    /// The state of the panel of a type; its initial state if none has been stored yet.
     package subscript<Own: Panel>(type: Own.Type) -> Own {
         get { panels[ObjectIdentifier(type)] as? Own ?? Own() }
         set { panels[ObjectIdentifier(type)] = newValue }
@@ -147,11 +151,13 @@ package struct ConsoleState: PanelContext {
     /// Whether the status message is the welcome message.
     var showsWelcome: Bool { status != nil && status == settings.welcome?.status(self) }
 
+    /// Returns a new ticket, which matches the answer to a request with the dialog or panel that is waiting for it.
     mutating func nextTicket() -> Ticket {
         lastTicket += 1
         return Ticket(number: lastTicket)
     }
 
+    /// The ticket that ``nextTicket()`` would return. Panels use this, because they cannot change the state.
     package var newTicket: Ticket { Ticket(number: lastTicket + 1) }
     package var broker: BrokerSettings { settings.broker }
     package var clock: LocalClock { LocalClock(offset: settings.utcOffset) }
@@ -161,12 +167,16 @@ package struct ConsoleState: PanelContext {
     package var lastPanel: PanelID? { trail.last }
     package var muting: Muting { muting(of: monitor) }
 
+    /// The rules for which problems are silenced on this broker: the user's mutes, and the queues that the context
+    /// allows to lose messages.
     func muting(of monitor: MonitorState) -> Muting {
         Muting(preferences.mutes?[brokerName], lossyQueues: settings.context?.lossyQueues ?? [], monitor)
     }
 
+    /// Replaces the stored state of a panel.
     mutating func store<Own: Panel>(_ own: Own) { self[Own.self] = own }
 
+    /// A copy of this state in which `panel` replaces the stored state of that panel.
     package func with(_ panel: some Panel) -> any PanelContext {
         var copy = self
         copy.store(panel)

@@ -29,6 +29,7 @@ enum Editor {
         }
     }
 
+    /// Runs the editor on a file and blocks the thread until it exits. Returns nil if it succeeded.
     private static func run(on file: URL) -> UserCommand.Failure? {
         // The variable may include arguments, as in "code --wait". SIGTSTP is ignored, because no shell could resume an
         // editor that was stopped with ctrl-z.

@@ -38,15 +38,19 @@ extension PanelID {
         }
     }
 
+    /// The types of the panels that keep working while another panel is open.
     static let inBackground = allCases.compactMap { $0.type as? any BackgroundPanel.Type }
+    /// The type of each panel that is a list.
     private static let lists = Dictionary(
         uniqueKeysWithValues: allCases.compactMap { both($0, $0.type as? any ListPanel.Type) })
 
+    /// The default key that opens the panel; nil if it has none.
     var key: Key? { type.title.key }
 
     /// Nil for a panel that is not a list.
     var list: (any ListPanel.Type)? { Self.lists[self] }
 
+    /// The columns, rows and sort keys of the panel's list; nil for a panel that is not a list.
     var listing: Listing? { list?.listing }
 
     /// What the monitor polls while the panel is open. The queues are always included, because several panels show
@@ -61,6 +65,7 @@ extension PanelID {
     /// The conditions for opening the panel.
     var needs: [Precondition] {
         var needsLiveBroker = Precondition { $0.isReplay ? "not available in a recording" : nil }
+        // This hides the panel in a replay instead of greying it out.
         needsLiveBroker.isFeature = true
         return (isRecorded ? [] : [needsLiveBroker]) + type.needs
     }

@@ -21,17 +21,20 @@ extension ConsoleState {
         return canvas.frame
     }
 
-    /// The area of the open panel. It ends above the footnotes, so that its boxes stay whole. On a short screen the
-    /// footnotes cover the panel instead, except for the welcome message, which is the first thing that a user sees.
+    /// The area of the open panel. It ends above the footnotes (the status lines over the footer), so that its boxes
+    /// stay whole. On a short screen the footnotes cover the panel instead, except for the welcome message, which is
+    /// the first thing that a user sees.
     func panelArea(on size: Size) -> Rect {
         let layout = ChromeLayout(size)
-        guard layout.activity != nil || showsWelcome else { return layout.panel }
-        let rows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
+        let isShortScreen = layout.activity == nil
+        if isShortScreen, !showsWelcome { return layout.panel }
+        let footnoteRows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
         // The layout already reserves one row for the status message.
-        let extraRows = max(0, rows - 1)
+        let extraRows = max(0, footnoteRows - 1)
         return layout.panel.top(layout.panel.rows - extraRows)
     }
 
+    /// How many rows the panel currently gives up to the footnotes.
     package var coveredRows: Int { ChromeLayout(size).panel.rows - panelArea(on: size).rows }
 
     /// Draws any panel into any area. The panel gets a copy of the state in which it is the open panel and has the size

@@ -10,6 +10,8 @@ import WarrenTerminal
 
 /// Tells the monitor what the screen shows, so that it requests no more than that.
 struct ScreenFollower: Sendable {
+    /// What the monitor was last told: the resources that the open dialog needs, the object whose details are shown,
+    /// and the filter, rows and chart on the screen.
     private var dialogResources: Set<Resource> = []
     private var detail: DetailTarget?
     private var focus = Focus()
@@ -23,6 +25,7 @@ struct ScreenFollower: Sendable {
         if !changedResources.isEmpty, !changedResources.isSubset(of: state.panel.resources) {
             commands.append(.show(state.panel.resources.union(neededResources)))
         }
+        // Request no details while the selection is still moving.
         let detailedObject = state.isSelectionResting ? state.panel.list?.objectShownInDetail(state) : nil
         let newDetail = detailedObject.flatMap { state.panel.list?.request($0, state) }
         if newDetail != detail { commands.append(.open(newDetail)) }
@@ -34,13 +37,16 @@ struct ScreenFollower: Sendable {
         return commands
     }
 
-    /// Tells which filter, rows and chart the monitor should fetch data for. A changed filter takes effect immediately,
-    /// but changed rows and charts take effect only once the selection stops moving.
+    /// The filter, rows and chart that the monitor should fetch data for. A changed filter takes effect immediately,
+    /// but changed rows and charts take effect only once the selection stops moving, and only for live data.
     private func wantedFocus(_ state: ConsoleState) -> Focus {
         var newFocus = focus
         newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
         if state.past.shownTime == nil, state.isSelectionResting {
-            newFocus.rows = state.monitor.counted == nil ? [] : state.queuesToRead
+            // On a broker with many queues, the list has only their message counts. The monitor then reads the full
+            // statistics of the rows on the screen.
+            let listsOnlyCounts = state.monitor.counted != nil
+            newFocus.rows = listsOnlyCounts ? state.queuesToRead : []
             newFocus.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
         }
         return newFocus
@@ -53,9 +59,8 @@ struct ScreenFollower: Sendable {
         // While the user types, use the filter only if the monitor can apply it to data that it already has. Any other
         // filter waits for Enter, because it needs an expensive request to the broker.
         if let field = state.typedFilter {
-            guard state.list.filterError == nil, field.text.exact != focus.filter?.text.exact else {
-                return focus.filter
-            }
+            let isUnchanged = field.text.exact == focus.filter?.text.exact
+            guard state.list.filterError == nil, !isUnchanged else { return focus.filter }
             guard let typedFilter = QueueFilter(field.text) else { return nil }
             return state.monitor.counted?.canApply(typedFilter) == true ? typedFilter : focus.filter
         }
@@ -69,7 +74,7 @@ extension ConsoleState {
     /// The queues whose figures are on the screen.
     var queuesToRead: [QueueID] { panel == .overview ? OverviewPanel.queuesToRead(self) : queuesOnScreen }
 
-    /// The object whose charts are on the screen.
+    /// The object whose history the monitor should request for the charts on the screen; nil if none is needed.
     fileprivate var openChart: ChartSubject? {
         if panel == .overview { return .overview }
         // The small charts under a list are filled by regular polling, so selecting a row does not request its history.

@@ -34,6 +34,7 @@ package struct Snapshot: Sendable {
     /// A note that says which objects are missing from the list; nil if the list is complete.
     package var gap: String? {
         guard let scope = state.panel.listing?.scope(state), !scope.isWhole else {
+            // Everything that the broker lists is loaded, but the user's permissions may hide some objects.
             return state.monitor.hidden(from: state.panel)
         }
         return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
@@ -118,8 +119,10 @@ package struct Snapshot: Sendable {
     /// broker, so a partial diagnosis is accepted after a third of the timeout. The output then says how many objects
     /// were not examined.
     private static func hasDiagnosis(_ state: MonitorState, after elapsed: Duration, timeout: Duration) -> Bool {
-        if state.problems.hasLooked { return true }
-        return elapsed >= timeout / 3 && !state.problems.notChecked.contains(.notRead)
+        let isComplete = state.problems.hasLooked
+        if isComplete { return true }
+        let hasFirstAnswers = !state.problems.notChecked.contains(.notRead)
+        return elapsed >= timeout / 3 && hasFirstAnswers
     }
 
     /// Reads the first endpoint that answers, and draws a panel at a size. If `diagnoses` is false, the header counts
@@ -143,7 +146,7 @@ package struct Snapshot: Sendable {
         let start = client.now
         let polling = Task { await client.run() }
         let timer = Task {
-            // This task is cancelled once the answers have arrived.
+            // At the timeout, end the stream and with it the loop below. If this task is cancelled first, do nothing.
             guard (try? await Task.sleep(for: timeout)) != nil else { return }
             publish.finish()
         }
@@ -168,6 +171,7 @@ package struct Snapshot: Sendable {
 }
 
 extension Snapshot {
+    /// Draws a panel from a state of the monitor. For the Events panel, it first loads the events of earlier runs.
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
         state.isSnapshot = true

@@ -70,6 +70,7 @@ struct TerminalSession {
         }
     }
 
+    /// Asks tmux to copy a text, and returns the event that says whether it reached the clipboard.
     private static func copyThroughTmux(_ text: String) async -> ConsoleEvent {
         @Sendable func tmux(_ words: [String], input: String = "") async throws(UserCommand.Failure) -> String {
             let output = try await UserCommand(words: ["tmux"] + words, limit: .seconds(30), input: input).run()
@@ -91,7 +92,8 @@ struct TerminalSession {
 }
 
 extension String {
-    /// How a status message refers to a copied text.
+    /// How a status message refers to a copied text: by the text itself, or by its size if it is long or has several
+    /// lines.
     fileprivate var brief: String {
         utf8.count > 255 || contains(where: \.isNewline) ? "\(utf8.count.grouped) bytes of text" : self
     }

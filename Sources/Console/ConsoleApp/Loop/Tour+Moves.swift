@@ -11,6 +11,7 @@ import WarrenRecording
 
 /// Guides the user to the goal of a step, from any panel and any dialog.
 extension Tour.Step {
+    /// What the step asks the user to achieve, as the tour's line words it.
     func goal(_ state: ConsoleState) -> String {
         switch self {
         case .bind: "'audit' drops messages; bind a queue"
@@ -24,6 +25,7 @@ extension Tour.Step {
 
     /// The instruction for the user's next input, such as "press 2" or "wait".
     func nextMove(_ state: ConsoleState) -> String {
+        // In the message browser, sending back takes two actions: marking the messages, and then moving them.
         let hasMarks = state.feed?.log.marks.isEmpty == false
         let browserAction: Action = hasMarks ? .moveMessages : .markMessages
         let action = isBrowsing(state) ? browserAction : self.action
@@ -37,6 +39,7 @@ extension Tour.Step {
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause, state) }
         if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back, state) }
         if isBusy(state) { return "wait" }
+        // The node has been restarted, but the step is done only when it is serving again.
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
         // Messages that the message browser holds can be neither moved nor purged, so stop the browser first.
@@ -54,6 +57,7 @@ extension Tour.Step {
     /// Whether the user has to wait for messages that are being read, or for a change that is in progress.
     private func isBusy(_ state: ConsoleState) -> Bool {
         if isBrowsing(state) {
+            // The browser is busy until it has read the messages and holds them.
             guard let hold = state.feed?.hold, !hold.isReading else { return true }
         }
         if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return true }
@@ -68,10 +72,13 @@ extension Tour.Step {
         if let row = row(state), !state.actsOnMarks {
             return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up, state)
         }
+        // Marks would redirect the action, and a filter may hide the row. The back key clears both.
         if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back, state) }
+        // The row is either in another vhost, or has not been loaded yet.
         return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts, state)
     }
 
+    /// The action with which the user starts this step.
     private var action: Action {
         switch self {
         case .bind: .bind
@@ -95,6 +102,7 @@ extension Tour.Step {
 
     /// Whether this step's action would apply to the step's object if the user ran it now.
     private func isAimedAtTarget(_ state: ConsoleState) -> Bool {
+        // In these three cases, the selection does not matter.
         if self == .crash { return true }
         if self == .restart, state.panel == .failover { return true }
         if isBrowsing(state) { return true }
@@ -114,6 +122,7 @@ extension Tour.Step {
         state.keyScope == .panel(panel) ? state.list.rows.firstIndex { isTarget($0.ref, state) } : nil
     }
 
+    /// Whether this step is about an object. The crash step has no particular object, because any node will do.
     private func isTarget(_ ref: ObjectRef, _ state: ConsoleState) -> Bool {
         switch self {
         case .crash: false
@@ -137,14 +146,21 @@ extension Tour.Step {
             case .known, .failed: "press esc"
             }
         case let menu as FaultMenu:
-            menu.choices.first { $0.fault == .node(menu.node.name, .crash) && $0.reason == nil }
-                .map { "press \($0.key.shortName)" } ?? "press esc"
+            Self.move(inFaultMenu: menu)
         case let form as Form:
             form.fields.contains { $0.key == .targetType } ? Self.move(inMoveForm: form) : Self.move(inPlainForm: form)
         default: "press esc"
         }
     }
 
+    /// Names the key that crashes the menu's node, or leads out of the menu if that choice is unavailable.
+    private static func move(inFaultMenu menu: FaultMenu) -> String {
+        let crash = menu.choices.first { $0.fault == .node(menu.node.name, .crash) && $0.reason == nil }
+        return crash.map { "press \($0.key.shortName)" } ?? "press esc"
+    }
+
+    /// The next input in any form except the one that moves messages. A field for a queue, as in the form for a
+    /// binding, must name the tour's queue. If the form has gone wrong, the user is told to cancel it and start again.
     private static func move(inPlainForm form: Form) -> String {
         if let field = form.fields.first(where: { $0.key == .queue }), field.text != Tour.unbound.queue {
             let isTypingName = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
@@ -154,6 +170,8 @@ extension Tour.Step {
         return form.problem == nil ? "press enter" : "press esc"
     }
 
+    /// The next input in the form that moves messages. It leads the user to choose their origin as the target, and then
+    /// to submit the form.
     private static func move(inMoveForm form: Form) -> String {
         if case .change(let mutation)? = try? form.make(form.fields),
             (mutation.request as? MoveOrder)?.target == .origin

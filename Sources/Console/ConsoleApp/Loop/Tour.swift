@@ -25,7 +25,8 @@ struct Tour: Sendable {
 
     private var done: Set<Step> = []
     /// The last step for which the tour selected a row. The tour does that only once for each step.
-    private var aimed: Step?
+    private var stepWithSelectedRow: Step?
+    /// The action that made the last successful change, and when the change ended.
     private var lastChange: (action: Action?, at: Duration)?
 
     /// The steps that are possible. A read-only console has none, and a single-node broker skips the crash and the
@@ -43,7 +44,8 @@ struct Tour: Sendable {
         return remainingSteps.contains(.restart) && done.contains(.crash) ? .restart : remainingSteps.first
     }
 
-    /// Marks a step as done if this successful change completes it.
+    /// Marks a step as done if this successful change completes it. Also remembers the change for
+    /// ``awaitsEffect(of:at:)``.
     mutating func observe(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
         lastChange = (action, now)
         if case .binding(let binding)? = mutation.evidence, binding.sourceID == Self.unbound.exchange {
@@ -51,6 +53,7 @@ struct Tour: Sendable {
         }
         switch result {
         case .removed where mutation.target == Self.full: done.insert(.purge)
+        // A purge that keeps a copy reports its messages as moved.
         case .moved where mutation.target == Self.full && mutation.kind == .purge: done.insert(.purge)
         case .moved(let tally, let order)
         where order.from == Self.deadLetters && order.target == .origin && tally.moved > 0:
@@ -68,8 +71,10 @@ struct Tour: Sendable {
     /// The row to select for the current step. It is returned only once, when the open list first contains the step's
     /// object. After that, the tour leaves the selection to the user.
     mutating func rowToSelect(_ state: ConsoleState) -> Int? {
-        guard let step = step(state), step != aimed, state.dialog == nil, let row = step.row(state) else { return nil }
-        aimed = step
+        guard let step = step(state), step != stepWithSelectedRow, state.dialog == nil, let row = step.row(state) else {
+            return nil
+        }
+        stepWithSelectedRow = step
         return row
     }
 
@@ -93,6 +98,7 @@ struct Tour: Sendable {
     /// Updates the steps that free the stuck queue and send the dead letters back.
     private mutating func observeQueues(_ page: Page<QueueInfo>, _ state: ConsoleState) {
         func queue(_ id: QueueID) -> QueueInfo? { page.items.first { $0.id == id } }
+        // The stuck consumer never acknowledges, so any ack shows that the queue has been freed.
         let ackCount = queue(Self.stuck)?.messageStats?.ack?.value ?? 0
         if ackCount > 0 { done.insert(.free) }
         // Skip the step if the user has purged or deleted the dead letters, because none are left to send back.
@@ -104,11 +110,11 @@ struct Tour: Sendable {
     /// The text on the screen. It fits one line of 80 columns.
     func line(_ state: ConsoleState) -> String {
         let steps = Self.steps(state)
-        guard let step = step(state), let place = steps.firstIndex(of: step) else {
+        guard let step = step(state), let stepIndex = steps.firstIndex(of: step) else {
             let keys = "\(state.keyName(of: .show(.overview))) shows the overview, \(state.keyName(of: .help)) the keys"
             return (steps.isEmpty ? "No tour in a read-only console. " : "Tour done. ") + keys
         }
-        return "Tour \(place + 1)/\(steps.count): \(step.goal(state)): \(step.nextMove(state))"
+        return "Tour \(stepIndex + 1)/\(steps.count): \(step.goal(state)): \(step.nextMove(state))"
     }
 }
 
@@ -127,7 +133,7 @@ extension ConsoleState {
     /// How long a status message is shown above the tour's line.
     private static let statusTime: Duration = .seconds(5)
 
-    /// The status message, until it expires.
+    /// The message for the status line: the error in a filter that is being typed, or else ``status`` until it expires.
     var shownStatus: StatusMessage? {
         // Show a filter error here too, because the border of the list has room only for its beginning.
         if typedFilter != nil, let error = list.filterError { return StatusMessage(outcome: .failed, text: error) }
@@ -136,11 +142,13 @@ extension ConsoleState {
         return status
     }
 
-    /// How long the status message is shown; nil if it is about something that is still going on.
+    /// How long the status message is shown; nil if it does not expire. That applies to a pending change and, outside
+    /// the tour, to the welcome message and while the result of a change is unknown.
     private var statusLifetime: Duration? {
         guard let status, status.outcome != .pending else { return nil }
         // During the tour, the message takes a row away from the panel, so it expires sooner.
         guard tour == nil else { return Self.statusTime }
-        return showsWelcome || !unknownResults.isEmpty ? nil : status.lifetime
+        let staysOnScreen = showsWelcome || !unknownResults.isEmpty
+        return staysOnScreen ? nil : status.lifetime
     }
 }

@@ -16,8 +16,11 @@ extension ConsoleState {
             status = .note("\(action.label): \(reason)")
             return []
         }
+        // An action may stand in for another one, depending on the selection. A redraw is not recorded, because it also
+        // works in a dialog, which must keep belonging to the action that opened it.
         if action != .redraw { lastAction = action.substitute(self) ?? action }
         if action == .open, panel == .contexts { list.keepSelection() }
+        // The open panel may override the action. Otherwise the action runs its own code, or is a common one.
         if let effects = perform(action, in: panel.type) { return effects }
         guard let run = (action.substitute(self) ?? action).run else { return performCommon(action) }
         // The row stays selected while the user works with it.
@@ -25,14 +28,16 @@ extension ConsoleState {
         return apply(run(self))
     }
 
+    /// Opens a panel, and tells the monitor what to poll for it. `step` says how the move is recorded for going back.
     mutating func show(_ panel: PanelID, by step: Trail.Step = .direct) -> [Effect] {
         trail.record(step, from: self.panel, to: panel)
         let previousRequest = wantedQueues
         self.panel = panel
         // Update the rows with the data that arrived while another panel was open.
         updateRows()
-        return [.monitor(.show(panel.resources))]
-            + (wantedQueues == previousRequest ? [] : [.monitor(.list(wantedQueues))])
+        var effects: [Effect] = [.monitor(.show(panel.resources))]
+        if wantedQueues != previousRequest { effects.append(.monitor(.list(wantedQueues))) }
+        return effects
     }
 
     /// The page of queues to request. The filter applies only in the queues panel: other panels show totals of all
@@ -63,6 +68,7 @@ extension ConsoleState {
         pageRequest.vhost = vhost
         pageRequest.page = 1
         for panel in PanelID.allCases where panel.type.isPerVhost { self[panel].opened = nil }
+        // Forget the way back, which may lead to objects of the old vhost.
         trail.record(.direct, from: panel, to: panel)
         monitor.forgetLists()
         updateRows()
@@ -70,14 +76,17 @@ extension ConsoleState {
         return [.monitor(.list(wantedQueues))]
     }
 
-    /// Opens the dialog that confirms a change, and requests the current state of the object to be changed.
+    /// Opens the dialog that confirms a change, and requests the current state of the object to be changed. With
+    /// `followsForm`, the user has already submitted a form, so the change is sent without asking if it proves
+    /// harmless.
     mutating func confirm(_ mutation: Mutation, followsForm: Bool = false) -> [Effect] {
         let ticket = nextTicket()
         dialog = ConfirmDialog(mutation, followsForm: followsForm, at: now, ticket: ticket)
         return [.reread(ticket, mutation)]
     }
 
-    /// Sends a change that the user has confirmed.
+    /// Sends a change that the user has confirmed. If the console refuses it after all, the result is empty and the
+    /// status message says why.
     mutating func send(_ mutation: Mutation) -> [Effect] {
         closeDialog()
         if let refusal = refusalToSend(mutation) {
@@ -100,6 +109,7 @@ extension ConsoleState {
         return mutation.refusal(self)
     }
 
+    /// Switches to the next longer refresh interval. After the longest comes the shortest.
     mutating func nextInterval() -> Effect {
         let next = Self.intervals.first { $0 > monitor.interval } ?? Self.intervals[0]
         status = .note("refresh every \(Figures.age(next)); remote lists at most every 5 s")
@@ -122,7 +132,8 @@ extension ConsoleState {
         let connections = monitor.overview.value?.objectTotals.connections ?? 0
         let messages = monitor.overview.value?.queueTotals.messages?.value ?? 0
         guard connections > 0 || messages > 0 else {
-            return monitor.isPaused || monitor.overview.isStale
+            let isOutOfDate = monitor.isPaused || monitor.overview.isStale
+            return isOutOfDate
                 ? "The broker runs in this process. Clients may be connected; the data is out of date." : nil
         }
         let connectionsText = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
@@ -133,7 +144,8 @@ extension ConsoleState {
     /// Quits or suspends the console. An embedded broker stops with the console, so in that case the user is asked
     /// first.
     mutating func quitOrSuspend(_ way: LeaveQuestion.Way) -> [Effect] {
-        // A suspended process would withhold the messages from their consumers, and then lose its connection.
+        // If the message browser holds messages, requeue them first. A suspended process would withhold them from their
+        // consumers, and then lose its connection.
         if way == .suspend, feed?.isHolding == true {
             status = .note("requeueing the held messages first; press \(keyName(of: .suspend)) again to suspend")
             return apply(stopReading())

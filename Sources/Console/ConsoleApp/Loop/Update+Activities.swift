@@ -9,8 +9,9 @@ extension ConsoleState {
         return all.filter { !$0.stopsOnSwitch } + all.filter(\.stopsOnSwitch)
     }
 
-    /// The progress line. The screen has room for only one, so work that continues across context switches takes
-    /// precedence.
+    /// The progress line. The screen has room for only one, so it shows the first of these that exists: this broker's
+    /// work that continues across context switches, another broker's work, any other work of this broker, or a reminder
+    /// of messages that exist only in a file.
     var activityLine: String? {
         let activities = activities
         if let line = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line { return line }

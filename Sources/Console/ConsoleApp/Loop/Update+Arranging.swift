@@ -8,7 +8,7 @@ import WarrenTerminal
 /// Sorting and filtering a list.
 extension ConsoleState {
 
-    /// The table that draws the rows of a list.
+    /// The table that draws the rows of a list, with the user's choice of columns, scroll position and sort order.
     package func table(of list: ObjectList) -> Table<ObjectRow> {
         var table = Table(list.panel.listing?.columns ?? [], longestCells: list.longestCells)
         table.firstColumn = list.firstColumn
@@ -36,17 +36,19 @@ extension ConsoleState {
         guard !sortableColumns.isEmpty else { return [] }
         // If the current sort column is not visible, a step to the right selects the first column, and one to the left
         // the last.
-        let place = sortColumn.flatMap(sortableColumns.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
-        return sort(byColumn: sortableColumns[(place + step + sortableColumns.count) % sortableColumns.count])
+        let currentIndex = sortColumn.flatMap(sortableColumns.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
+        let nextIndex = (currentIndex + step + sortableColumns.count) % sortableColumns.count
+        return sort(byColumn: sortableColumns[nextIndex])
     }
 
     /// Sorts by a column if the list can be sorted by it.
     mutating func sort(byColumn column: Int) -> [Effect] { sortKey(of: column).map { sort(byKey: $0) } ?? [] }
 
+    /// The index of the sort key that a column shows; nil if the list cannot be sorted by that column.
     private func sortKey(of column: Int) -> Int? { panel.listing?.sortKeys.firstIndex { $0.column == column } }
 
-    /// Sorts by a key, or reverses the order if it is already the sort key. At first, numbers are sorted in descending
-    /// order and text in ascending order.
+    /// Sorts by the sort key at an index, or reverses the order if the list is already sorted by it. At first, numbers
+    /// are sorted in descending order and text in ascending order. The choice is saved in the preferences.
     mutating func sort(byKey key: Int) -> [Effect] {
         guard let listing = panel.listing else { return [] }
         let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false
@@ -55,8 +57,11 @@ extension ConsoleState {
         return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
     }
 
+    /// Reverses the order of the open list, by choosing its current sort key again.
     mutating func invertSort() -> [Effect] { wantedOrder.map { sort(byKey: $0.key) } ?? [] }
 
+    /// Sorts the loaded rows of a list. If the broker sorts that list, as it does the queues, a new page is requested
+    /// too.
     mutating func setOrder(_ order: ListOrder, of panel: PanelID) -> [Effect] {
         self[panel].order = order
         updateList(of: panel)
@@ -68,7 +73,7 @@ extension ConsoleState {
         return [.monitor(.list(request))]
     }
 
-    /// Applies a filter to the open list.
+    /// Applies a filter to the open list, and requests a new page if the broker has to apply a part of the filter.
     mutating func setFilter(_ text: String) -> [Effect] {
         list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
         updateList(of: panel)

@@ -24,6 +24,7 @@ extension ConsoleState {
     /// Requests the side effects of the changes in the open bulk dialog. This happens when the dialog opens, and again
     /// whenever "keep a copy" is toggled.
     mutating func requestBulkSideEffects() -> [Effect] {
+        // A dialog that has a ticket has already sent its request.
         guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
             var combinedChange = question.mutations.first
         else { return [] }
@@ -47,7 +48,8 @@ extension ConsoleState {
         openBulkDialog(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 
-    /// Begins the changes that the user has confirmed.
+    /// Begins the changes that the user has confirmed. Nothing is sent if one of them is no longer allowed, or if the
+    /// counts that the user saw are too old.
     fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
         let verb = bulk.button.lowercased()
         if let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
@@ -63,13 +65,15 @@ extension ConsoleState {
             return [.monitor(.refresh)]
         }
         list.clearMarks()
-        // Clear the undo history, because otherwise the undo key would revert an older change as if it were this one.
+        // A bulk change has no undo of its own, although the user may expect one after keeping copies. Clear the undo
+        // history, so that the undo key does not revert an older change instead.
         if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
         return sendNextBulkChange()
     }
 
-    /// Sends the next change. Only one is in flight, so that the user can stop and the broker is not flooded.
+    /// Sends the next change, or ends the bulk run if none is left. Only one change is in flight, so that the user can
+    /// stop the run and the broker is not flooded.
     mutating func sendNextBulkChange() -> [Effect] {
         guard let next = bulkRun?.waiting.popFirst() else {
             if let status = bulkRun?.status { self.status = status }
@@ -91,7 +95,7 @@ extension ConsoleState {
     }
 
     /// Stops purges and deletions after a long pause, because the computer slept or the user suspended the console. The
-    /// remaining queues may have filled up in the meantime.
+    /// remaining queues may have filled up in the meantime. `pause` is the time since the previous event.
     mutating func stopBulk(afterPause pause: Duration) {
         // Let an undo finish: it destroys nothing, and stopping halfway could leave a restored queue without its
         // bindings.
@@ -104,6 +108,7 @@ extension BulkDialog: ConsoleDialog {
     package var hints: [KeyHint] {
         [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (isConfirmedByY ? [("y", "confirm")] : [])
     }
+    /// If the description has more lines than this, the request to type the number goes above it.
     private static let maxLinesAboveRequest = 6
 
     package var preparesChange: Bool { true }
@@ -117,8 +122,10 @@ extension BulkDialog: ConsoleDialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         var lines = descriptionLines(at: state.now, width: canvas.dialogWidth)
-        if typingReason != nil { lines += [.empty, .field("number", field, isFocused: focus == .field)] }
-        if alternative != nil {
+        let asksForNumber = typingReason != nil
+        let offersCopies = alternative != nil
+        if asksForNumber { lines += [.empty, .field("number", field, isFocused: focus == .field)] }
+        if offersCopies {
             lines += [.empty, .choice(DialogLine.check(keepsCopies), QueueCopy.label, isFocused: focus == .option)]
         }
         let buttons = DialogLine.buttons([

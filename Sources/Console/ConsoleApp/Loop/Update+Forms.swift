@@ -22,11 +22,12 @@ extension ConsoleState {
     /// Sends the change of a submitted form. If the change may have side effects that the form did not preview, it goes
     /// to the confirmation dialog instead, which checks for them and asks the user if there are any.
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
-        let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
-        let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)
+        let areSideEffectsKnown = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
+        let effects = areSideEffectsKnown ? send(mutation) : confirm(mutation, followsForm: true)
         // An empty `effects` means that the console itself refused the change, for example because the endpoint is
         // locked again.
         let refusal = effects.isEmpty ? status?.text : nil
+        // Keep the form, so that it can be reopened with the typed values if the change is cancelled or refused.
         sentForm = SentForm(form: form.refused(refusal, at: now), mutation: mutation)
         return effects
     }
@@ -52,6 +53,7 @@ extension ConsoleState {
         if submission.isAwaited, dialog == nil {
             dialog = form
         } else {
+            // The user has moved on, so do not interrupt. `open(_:)` shows the reason when the form is next opened.
             sentForm = SentForm(form: form, mutation: mutation, isAwaited: false)
         }
     }
@@ -76,10 +78,10 @@ extension Form: ConsoleDialog {
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         // A form grows with the screen, so that long arguments can be read.
         let width = min(96, max(canvas.dialogWidth, canvas.size.columns * 3 / 5))
-        let lines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
-        canvas.putDialog(
-            title, (usesAMQP ? state.amqpAddressLines : []) + lines, badge: changesBroker ? state.contextBadge : nil,
-            page: state.dialogPage)
+        let formLines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
+        let addressLines = usesAMQP ? state.amqpAddressLines : []
+        let badge = changesBroker ? state.contextBadge : nil
+        canvas.putDialog(title, addressLines + formLines, badge: badge, page: state.dialogPage)
     }
 }
 

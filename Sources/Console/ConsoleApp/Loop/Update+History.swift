@@ -15,6 +15,8 @@ extension ConsoleState {
     /// The time of the data on the screen: now, or an earlier time while the user views the past or a recording.
     package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
+    /// The time axis for a chart that ends at the time on the screen, with marks for events. If `subject` names an
+    /// object, only its own events and those of nodes and alarms are marked.
     package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
         let end = monitor.wallClock + viewedAt / .seconds(1)
         let clock = clock
@@ -28,7 +30,8 @@ extension ConsoleState {
         }
     }
 
-    /// The events that get a mark on a time axis. `end` is in seconds since 1970.
+    /// The events that get a mark on a time axis. Good news and events of the console itself get none. `end` is in
+    /// seconds since 1970.
     private func eventsToMark(in span: ChartSpan, endingAt end: Double, about subject: String?) -> [LoggedEvent] {
         // Problems that predate the console get no mark, because their real start is unknown.
         let preexistingTitles = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
@@ -36,10 +39,12 @@ extension ConsoleState {
             let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
             guard isInSpan, event.kind != .console, event.level != .good else { return false }
             if event.kind == .problem, preexistingTitles.contains(event.subject) { return false }
-            return subject == nil || event.subject == subject || [.node, .alarm].contains(event.kind)
+            let affectsEveryObject = event.kind == .node || event.kind == .alarm
+            return subject == nil || event.subject == subject || affectsEveryObject
         }
     }
 
+    /// The sign and colour of an event on a time axis. `end` is in seconds since 1970.
     private static func mark(for event: LoggedEvent, axisEnd end: Double) -> TimeAxis.Mark {
         let severity: Problem.Severity =
             switch event.level {
@@ -47,7 +52,7 @@ extension ConsoleState {
             case .warning: .warning
             default: .info
             }
-        return (.seconds(end - event.time), severity == .info ? "•" : severity.sign, severity.role)
+        return (age: .seconds(end - event.time), sign: severity == .info ? "•" : severity.sign, role: severity.role)
     }
 
     /// Stores a new state of the monitor. If the user is viewing an earlier state, the screen keeps showing that
@@ -58,14 +63,14 @@ extension ConsoleState {
         past.record(state)
         if past.shownTime == nil {
             monitor = state
-            // This state was requested before the vhost was changed: its lists belong to the old one.
+            // If this state was requested before the user changed the vhost, its lists belong to the old vhost.
             if state.wantedQueues.vhost.exact != pageRequest.vhost.exact { monitor.forgetLists() }
         }
         if state.endpoint != previousEndpoint { cancelDialog(for: state.endpoint) }
         updateRows(hasSameLists: monitor.hasSameLists(as: previousState))
     }
 
-    /// Shows the state of an earlier or later refresh.
+    /// Shows the state of the previous refresh (`step` is -1) or of the next one (`step` is 1).
     mutating func travel(_ step: Int) {
         guard let state = past.step(step, from: monitor) else {
             let noLaterData = playback == nil ? "Already live" : "End of the recording"
@@ -79,6 +84,7 @@ extension ConsoleState {
     /// Returns false if the history does not cover the time.
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
         past.finishPendingMoment()
+        // Convert to the monitor's clock, whose zero is at `wallClock`. The initialiser takes milliseconds.
         let targetTime = Duration(recorded: (time - monitor.wallClock) * 1_000)
         guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
             return false
@@ -97,10 +103,12 @@ extension ConsoleState {
 
     /// Shows the state at the most recent occurrence of a time of day, given in seconds since local midnight.
     mutating func travel(toTimeOfDay seconds: Int) {
+        // All these values are in seconds. A local time is a time since 1970 plus the offset from UTC.
         let offset = settings.utcOffset / .seconds(1)
         let newestTime = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
         let localEnd = newestTime + offset + Self.travelTolerance / .seconds(1)
         let secondsPerDay = 86_400.0
+        // Find the start of the last day on which that time of day is not after the end of the history.
         let localMidnight = ((localEnd - Double(seconds)) / secondsPerDay).rounded(.down) * secondsPerDay
         _ = travel(to: localMidnight + Double(seconds) - offset)
     }
@@ -109,8 +117,8 @@ extension ConsoleState {
     private mutating func stopAndShow(_ state: MonitorState) {
         playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
         let keys = "Press \(keyName(of: .past)) for earlier, \(keyName(of: .future)) for later; \(keyName(of: .pause))"
-        status = .note(
-            past.shownTime == nil ? "Live again" : keys + (playback == nil ? " returns to live data" : " plays"))
+        let effectOfPauseKey = playback == nil ? " returns to live data" : " plays"
+        status = .note(past.shownTime == nil ? "Live again" : keys + effectOfPauseKey)
         show(state)
     }
 

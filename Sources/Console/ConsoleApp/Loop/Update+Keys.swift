@@ -6,6 +6,8 @@ extension ConsoleState {
     /// Passes a key to the open dialog or, if there is none, performs the action that is bound to the key.
     mutating func press(_ key: Key) -> [Effect] {
         if isSecondInterrupt(key) { return [.quit] }
+        // Any key means that the user has moved on: a refused form no longer reopens, and the welcome message is
+        // removed.
         sentForm?.isAwaited = false
         if let welcome = settings.welcome.take(), status == welcome.status(self) { status = nil }
         if let opening { return press(key, while: opening) }
@@ -15,7 +17,8 @@ extension ConsoleState {
         return press(key, in: dialog, boundTo: action)
     }
 
-    /// A screen that is too small shows no panel, so only quit, suspend and redraw work.
+    /// Performs an action on a screen that is too small to show a panel or a dialog. Only suspend and redraw work, and
+    /// quit if it needs no warning about the embedded broker.
     private mutating func performOnTooSmallScreen(_ action: Action?) -> [Effect] {
         if action == .quit, lossOnQuit == nil { return [.quit] }
         guard let action, action == .suspend || action == .redraw else { return [] }
@@ -40,6 +43,8 @@ extension ConsoleState {
 
     /// Records a ctrl-c, and returns whether it is the second in a row. A second ctrl-c always quits the console.
     private mutating func isSecondInterrupt(_ key: Key) -> Bool {
+        // Ctrl-c counts only if it closes a dialog or is bound to quit, because a key file may bind it to another
+        // action.
         let closesOrQuits = dialog != nil || action(for: key) == .quit
         let isInterrupt = key == .control("c") && closesOrQuits
         defer { interruptedAt = isInterrupt ? now : nil }
@@ -60,12 +65,15 @@ extension ConsoleState {
         return keyCount > 1
     }
 
+    /// Inserts pasted text into the open dialog. Without a dialog the text is ignored, so that it cannot act as key
+    /// presses.
     mutating func paste(_ text: String) {
         guard var dialog else { return status = .note("Paste ignored. Press / to filter or : for a command first.") }
         // A single-line field takes only the first line, because any further lines were probably meant for a shell.
         let takesLines = (dialog as? Form)?.focused?.takesLines == true
         dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))
         self.dialog = dialog
+        // The filter prompt leaves the rows unfrozen, so that they show the effect of the text at once.
         if !dialog.freezesRows { updateRows() }
     }
 }

@@ -3,8 +3,9 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension ConsoleState {
-    /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of
-    /// the footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
+    /// Handles the mouse. The wheel moves the selection. A click selects a row, opens a tab, sorts by a column or
+    /// presses a key of the footer. While a dialog is open only the footer works, so that an accidental click elsewhere
+    /// cannot confirm anything.
     mutating func handleMouse(_ mouse: MouseEvent) -> [Effect] {
         if mouse.button == .left, mouse.row == ChromeLayout(size).footer, !isTooSmall {
             return Footer(self, width: size.columns).key(at: mouse.column).map { press($0) } ?? []
@@ -18,14 +19,16 @@ extension ConsoleState {
         }
     }
 
+    /// Handles a left click on a tab or in the panel. The panel may handle the click itself; otherwise its list does.
     private mutating func click(column: Int, row: Int) -> [Effect] {
         let chrome = ChromeLayout(size)
         if row == chrome.tabs {
             let tab = Tab.all(self, width: size.columns).first { $0.columns.contains(column) }
             return tab.map { perform($0.action) } ?? []
         }
-        if let effects = click(column: column, row: row - chrome.panel.row, in: panel.type) { return effects }
-        return keyScope.isList ? clickList(column: column, row: row - chrome.panel.row) : []
+        let rowInPanel = row - chrome.panel.row
+        if let effects = click(column: column, row: rowInPanel, in: panel.type) { return effects }
+        return keyScope.isList ? clickList(column: column, row: rowInPanel) : []
     }
 
     /// Sorts by a clicked header, selects a clicked row, or opens it if it was selected. `row` counts from the panel's

@@ -6,6 +6,7 @@ extension ConsoleState {
     /// The lines of the open detail view, through which the navigation keys move.
     var detailLines: [ObjectDetail.Line] { openDetail?.lines ?? [] }
 
+    /// Moves the selection in the open detail view or, if there is none, in the list.
     mutating func move(_ step: Action.Step) -> [Effect] {
         guard keyScope.isDetail else {
             return moveInList(by: step.lines(height: listLayout.rowCount))
@@ -15,6 +16,7 @@ extension ConsoleState {
         return []
     }
 
+    /// Moves the selection by `step` rows; a negative number moves it up.
     private mutating func moveInList(by step: Int) -> [Effect] {
         let previousSelection = list.selection
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
@@ -28,7 +30,8 @@ extension ConsoleState {
         return []
     }
 
-    /// Goes to the next or the previous section of a detail.
+    /// Goes to the next (`step` is 1) or previous (`step` is -1) pane of a detail view. In a view with only one pane,
+    /// it goes to the next or previous section instead.
     mutating func turnPane(_ step: Int) {
         if list.paneStarts.count > 1 {
             list.turnPane(step)
@@ -37,11 +40,13 @@ extension ConsoleState {
         }
     }
 
+    /// Scrolls the table sideways by one visible column, to the right (`step` is 1) or to the left (`step` is -1).
     mutating func scrollColumns(_ step: Int) {
         let previousColumns = tableLayout.places.map(\.index)
+        let maxSteps = list.listing?.columns.count ?? 0
         // Keep scrolling until the visible columns change, because scrolling past a hidden column has no visible
         // effect.
-        for _ in list.listing?.columns ?? [] where tableLayout.places.map(\.index) == previousColumns {
+        for _ in 0..<maxSteps where tableLayout.places.map(\.index) == previousColumns {
             let isAtEdge = step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0
             if isAtEdge { return }
             list.firstColumn += step
@@ -50,6 +55,7 @@ extension ConsoleState {
 
     // MARK: Opening and going back
 
+    /// Opens the selected object or, in a detail view, the object that the selected line links to.
     mutating func openSelected() -> [Effect] {
         guard keyScope.isDetail else { return targetObject.map { open($0) } ?? [] }
         guard let linkedObject = list.detail.target(in: detailLines)?.opens else {
@@ -66,7 +72,8 @@ extension ConsoleState {
     }
 
     /// Handles the "back" key by doing the first of these that applies: stop a bulk change, return to live data, close
-    /// the open object, or clear the marks or filters. It never quits.
+    /// the open object, clear the marks or filters, return to the overview if the user came from there, or clear the
+    /// status message. It never quits.
     mutating func back() -> [Effect] {
         if hasWaitingBulk {
             stopBulk()

@@ -16,22 +16,27 @@ extension ConsoleState {
         return effects.map { apply($0) }
     }
 
+    /// Offers an action to the panel of a type. Returns nil if the panel does not override it.
     mutating func perform(_ action: Action, in type: (some Panel).Type) -> [Effect]? {
         run(type) { $0.perform(action, $1) }
     }
 
+    /// Offers a click to the panel of a type. Returns nil if the panel does not handle it.
     mutating func click(column: Int, row: Int, in type: (some Panel).Type) -> [Effect]? {
         run(type) { $0.click(column: column, row: row, $1) }
     }
 
+    /// Lets a background panel react after the console has handled an event.
     mutating func afterEvent(in type: (some BackgroundPanel).Type) -> [Effect] { run(type) { $0.afterEvent($1) } ?? [] }
 
+    /// Tells a background panel about new data. `hasSameLists` says that only the totals and the nodes have changed.
     mutating func monitorDidUpdate<Own: BackgroundPanel>(in _: Own.Type, hasSameLists: Bool) {
         var panelState = self[Own.self]
         panelState.monitorDidUpdate(self, hasSameLists: hasSameLists)
         self[Own.self] = panelState
     }
 
+    /// Applies the effects that a panel returned to this state, and returns the work that remains for the runner.
     mutating func apply(_ effects: [PanelEffect]) -> [Effect] {
         // The panel may have used `newTicket`, so do not hand out that ticket again.
         if !effects.isEmpty { _ = nextTicket() }
@@ -77,7 +82,8 @@ extension ConsoleState {
         return []
     }
 
-    /// Shows a panel's list and selects an object's row, or opens the object if it has no row.
+    /// Shows a panel's list so that going back returns to the current panel. If `ref` is given, selects that object's
+    /// row, or opens the object if it has no row.
     private mutating func enter(_ panel: PanelID, at ref: ObjectRef?) -> [Effect] {
         self[panel].opened = nil
         let effects = show(panel, by: .intoObject)
@@ -90,16 +96,19 @@ extension ConsoleState {
     private mutating func reveal(_ ref: ObjectRef) -> [Effect] {
         self[ref.panel].opened = nil
         self[ref.panel].filter = ""
+        // Select the object only after `show` has switched to its list and updated the rows.
         defer { list.select(ref) }
         return show(ref.panel)
     }
 
+    /// Discards a list's selection, marks, filter and sort order, and rebuilds its rows.
     private mutating func resetList(of panel: PanelID) {
         self[panel] = ObjectList(panel, type: panel.list)
         self[panel].order = nil
         updateRows()
     }
 
+    /// Changes which problems are muted on this broker, in the preferences, and updates the screen.
     private mutating func changeMutes(_ change: (inout Mutes) -> Void) {
         var mutesByBroker = preferences.mutes ?? [:]
         change(&mutesByBroker[brokerName, default: Mutes()])

@@ -17,7 +17,8 @@ extension ConsoleState {
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
-    /// The time after a key press or a status message by which all the short timers that it started have expired.
+    /// How long after a key press or a status message the console keeps redrawing frequently. By then, every short
+    /// timer that either of them started has expired.
     private static let settlingTime: Duration = .seconds(6)
 
     /// How often to redraw ages that are shown in seconds. It is slightly more than a second, so that no extra frames
@@ -28,10 +29,11 @@ extension ConsoleState {
 
     /// Applies an event at a time of the monitor's clock, and returns the effects for the runner.
     mutating func update(_ event: ConsoleEvent, at now: Duration) -> [Effect] {
-        let pause = now - self.now
+        let elapsed = now - self.now
         self.now = max(self.now, now)
-        stopBulk(afterPause: pause)
-        play(for: pause)
+        // The passing of time can stop a bulk change, and it advances a replay.
+        stopBulk(afterPause: elapsed)
+        play(for: elapsed)
         if event.isUserInput { inputAt = self.now }
         var effects = handle(event)
         effects += finishEvent()
@@ -50,6 +52,7 @@ extension ConsoleState {
         case .suspendAsked: effects += quitOrSuspend(.suspend)
         case .resize(let size):
             self.size = size
+            // The user must not confirm a change that the screen can no longer show.
             if isTooSmall, dialog is ConfirmDialog { closeDialog() }
         case .monitor(let monitor):
             receive(monitor)
@@ -77,23 +80,30 @@ extension ConsoleState {
         self.tour = tour
         guard let row else { return [] }
         list.select(row: row)
+        // The selection has moved, so the derived state has to be updated once more.
         return finishEvent()
     }
 
     /// The next time at which the screen changes without an event. The runner sends a tick no later than that.
     var nextTick: Duration {
+        // A form's preview and the selection's details are requested once the user has paused.
         let restEndsAt = (dialog is Form ? inputAt : selectedAt) + Self.restTime
         if restEndsAt > now { return min(now + Self.ageStep, restEndsAt) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
+        // A calm screen changes next when its data is old enough for the header to show the age.
         let outdatedAt = max(now + Self.ageStep, sampledAt + Header.oldAge)
         return showsSeconds ? min(outdatedAt, now + Self.secondsTick) : outdatedAt
     }
 
-    /// Whether the panel shows an age that changes every second.
+    /// Whether the panel may show an age that changes every second. That is so in a detail view, on a broker whose
+    /// queues are listed from their counts, and while the overview or the diagnosis shows a recent problem.
     private var showsSeconds: Bool {
         if monitor.counted != nil || list.opened != nil { return true }
         guard [.overview, .diagnosis].contains(panel) else { return false }
-        return verdict.alarms.contains { now / .seconds(1) - $0.problem.begin < Self.maxAgeInSeconds }
+        return verdict.alarms.contains { alarm in
+            let ageInSeconds = now / .seconds(1) - alarm.problem.begin
+            return ageInSeconds < Self.maxAgeInSeconds
+        }
     }
 
     /// Whether no timer is running, so that the screen changes only when the broker answers.
@@ -112,12 +122,12 @@ extension ConsoleState {
     /// is on the screen.
     var hasWork: Bool { !activities.isEmpty || !unknownResults.isEmpty }
 
-    /// Closes any dialog that prepares a change, because the console has switched to `other` and the change was meant
-    /// for the previous endpoint.
-    mutating func cancelDialog(for other: String) {
+    /// Closes any dialog that prepares a change, because the console has switched to `newEndpoint` and the change was
+    /// meant for the previous endpoint.
+    mutating func cancelDialog(for newEndpoint: String) {
         guard dialog?.preparesChange == true else { return }
         closeDialog()
-        status = StatusMessage(outcome: .failed, text: "Nothing was sent: the console has switched to \(other).")
+        status = StatusMessage(outcome: .failed, text: "Nothing was sent: the console has switched to \(newEndpoint).")
     }
 
     /// Updates the rows from the monitor's data. Pass `hasSameLists` if only the totals and the nodes have changed, so
@@ -132,7 +142,8 @@ extension ConsoleState {
         if let detail = openDetail { list.detail.followLink(in: detail.lines) }
     }
 
-    /// Brings the rows of one panel up to date with the monitor.
+    /// Brings the rows of one panel up to date with the monitor. Pass `hasSameObjects` if only the filter has changed,
+    /// so that the loaded rows are reused.
     mutating func updateList(of panel: PanelID, hasSameObjects: Bool = false) {
         var list = self[panel]
         list.update(
@@ -141,6 +152,7 @@ extension ConsoleState {
         self[panel] = list
     }
 
+    /// Recomputes the problems to show from the monitor's diagnosis, the user's mutes and the chosen vhost.
     mutating func updateProblems() {
         problems = ShownProblems(muting.verdict(monitor.problems, vhost: pageRequest.vhost))
     }
@@ -152,6 +164,7 @@ extension ConsoleState {
     private mutating func finishEvent() -> [Effect] {
         panelSize = panelArea(on: size).size
         list.scrollToSelection(height: listLayout.rowCount)
+        // `follow` mutates a property of `self`, so it has to read from a copy.
         let state = self
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
@@ -176,6 +189,7 @@ extension ConsoleState {
     /// Passes what a change would affect to the form or the dialog that asked for it.
     private mutating func receiveBlastRadius(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect]
     {
+        // The dialogs need these two values to say how old the figures are.
         let result = result.map { radius in
             var radius = radius
             radius.readAt = now
@@ -188,12 +202,15 @@ extension ConsoleState {
             dialog = bulk
         }
         guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
+        // After a form, the dialog opens only to look for side effects. If there are none, do not ask again.
         if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
         confirmation.recordLookup(result)
         dialog = confirmation
         return []
     }
 
+    /// Handles the result of a change: records it, shows it in the status message, and tells the panel and the form
+    /// that made the change. After a success it also offers the undo and refreshes the data.
     private mutating func finishChange(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
@@ -206,6 +223,7 @@ extension ConsoleState {
         finishForm(of: mutation, result)
         guard case .success(let outcome) = result else { return effects }
         if case .moved(let tally, _) = outcome {
+            // A purge or deletion that kept a copy may have done only part of its work.
             followUpOnSuccess(of: mutation.adjusted(to: tally))
         } else {
             followUpOnSuccess(of: mutation)
@@ -217,8 +235,10 @@ extension ConsoleState {
     private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
+        // Only a long-running step, such as a move, is told that it has ended.
         let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
         bulkRun?.record(result)
+        // An undo that has been completed is no longer offered.
         if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }
         return effects + sendNextBulkChange()
     }

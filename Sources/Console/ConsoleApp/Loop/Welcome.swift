@@ -9,8 +9,8 @@ package struct Welcome: Sendable {
     private let login: String
 
     /// - Parameters:
-    ///   - readyLine: The line of `warren serve`: `ready amqp=HOST:PORT[,…] http=…`.
-    ///   - user: The user of `--user`.
+    ///   - readyLine: The line that `warren serve` prints once it is listening: `ready amqp=HOST:PORT[,…] http=…`.
+    ///   - user: The name that was passed with `--user`; nil for the default user.
     ///   - keepsUsers: Whether the broker has stored users, in which case the `guest` password may differ.
     package init(readyLine: String, user: String?, keepsUsers: Bool) {
         let schemes = ["amqp": "amqp", "amqp/ssl": "amqps", "http": "http", "https": "https"]
@@ -21,7 +21,8 @@ package struct Welcome: Sendable {
             let nodeCount = parts.count - 1
             return "\(scheme)://\(parts[1])" + (nodeCount > 1 ? " (node 1 of \(nodeCount))" : "")
         }
-        login = user ?? "guest, password guest" + (keepsUsers ? " unless changed" : "")
+        let guestLogin = "guest, password guest" + (keepsUsers ? " unless changed" : "")
+        login = user ?? guestLogin
     }
 
     func status(_ state: ConsoleState) -> StatusMessage {

@@ -10,7 +10,8 @@ extension ConsoleState {
         guard let savedNames = preferences.columns[panel.name], let listing = panel.listing else { return nil }
         let columns = listing.columns
         let chosenIndices = savedNames.compactMap(listing.column(savedAs:)).uniqued()
-        return columns.indices.filter { columns[$0].isName && !chosenIndices.contains($0) } + chosenIndices
+        let missingNameIndices = columns.indices.filter { columns[$0].isName && !chosenIndices.contains($0) }
+        return missingNameIndices + chosenIndices
     }
 
     mutating func choose(_ theme: Theme) {

@@ -22,9 +22,11 @@ struct Bell: Sendable {
         let line: Verdict.Line
     }
 
+    /// What the bell knows about the problems of one broker.
     private struct Source {
         /// When the broker's problems were first observed.
         let since: Duration
+        /// The problems that the broker had at the last observation.
         var present: [Verdict.Line] = []
         /// The problems that were already reported, or that existed before the console connected.
         var known: [Problem.Key: (severity: Problem.Severity, seenAt: Duration)] = [:]
@@ -38,6 +40,7 @@ struct Bell: Sendable {
         }
     }
 
+    /// How long a problem that has ended is remembered, so that it is not reported again if it returns.
     static let memory: Duration = .seconds(5 * 60)
     static let minGap: Duration = .seconds(30)
     /// The maximum time for which new problems are collected. They are then reported even if more keep appearing.
@@ -48,15 +51,16 @@ struct Bell: Sendable {
     /// this many seconds after connecting.
     private static let limitGraceSeconds = 10.0
 
-    /// The status message about the last notification.
+    /// The worst problem of the last notification, its status message, and whether that message has been shown yet.
     var line: (call: Call, status: StatusMessage, wasShown: Bool)?
     /// What the last check saw: the revision of this broker's problems, and when each context last answered. Data that
     /// has not changed is not checked again.
     var seen: (revision: Int, answers: [Duration?]) = (-1, [])
+    /// The brokers by context name. The nil key stands for the broker on the screen.
     private var sources: [String?: Source] = [:]
     /// When the first and the last of the unreported problems appeared; nil if there are none.
     private var appeared: (first: Duration, last: Duration)?
-    private var calledAt: Duration?
+    private var notifiedAt: Duration?
 
     /// Nil if notifications are off.
     init?(_ notify: Notify?) { guard notify?.isOn == true else { return nil } }
@@ -64,24 +68,28 @@ struct Bell: Sendable {
     /// Whether there are new problems that have not been reported yet.
     var hasWaiting: Bool { appeared != nil }
 
+    /// Whether a reported problem still existed when its broker was last observed.
     func isPresent(_ call: Call) -> Bool {
         guard let source = sources[call.context] else { return false }
         return source.present.contains { $0.problem.key == call.line.problem.key }
     }
 
-    /// Records the current alarms of a broker.
+    /// Records the current problems of a broker, and starts or extends the wait before a notification if one is new.
+    /// `context` is nil for the broker on the screen.
     mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
         let alreadyWaiting = Set(source.waiting.map(\.problem.key))
+        // Forget a reported problem only once it has been absent for longer than `memory`.
         for line in source.present { source.known[line.problem.key]?.seenAt = now }
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
         for line in source.waiting where !alreadyWaiting.contains(line.problem.key) {
             let isFirstObservation = sources[context] == nil
             if isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now) {
+                // Treat the problem as already reported.
                 source.known[line.problem.key] = (line.severity, now)
             } else {
-                appeared = (appeared?.first ?? now, now)
+                appeared = (first: appeared?.first ?? now, last: now)
             }
         }
         sources[context] = source
@@ -102,21 +110,23 @@ struct Bell: Sendable {
     /// Whether new problems have been collected for long enough, and the last notification is not too recent.
     private func isNotificationDue(at now: Duration, refresh: Duration) -> Bool {
         guard let (firstAppearedAt, lastAppearedAt) = appeared else { return false }
-        if let calledAt, now - calledAt < Self.minGap { return false }
+        if let notifiedAt, now - notifiedAt < Self.minGap { return false }
         let hasSettled = now - lastAppearedAt > refresh + .seconds(1)
         let hasWaitedTooLong = now - firstAppearedAt >= Self.maxWait
         return hasSettled || hasWaitedTooLong
     }
 
-    /// Returns the problems to report now, the worst first. `refresh` is the time between two samples.
+    /// Returns the problems to report now, the worst first, and records them as reported. `refresh` is the time between
+    /// two samples.
     mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
         guard isNotificationDue(at: now, refresh: refresh) else { return [] }
-        let calls = sources.sorted { $0.key ?? "" < $1.key ?? "" }.flatMap { context, source in
+        let sourcesByName = sources.sorted { ($0.key ?? "") < ($1.key ?? "") }
+        let calls = sourcesByName.flatMap { context, source in
             source.waiting.map { Call(context: context, line: $0) }
         }
         for call in calls { sources[call.context]?.known[call.line.problem.key] = (call.line.severity, now) }
         appeared = nil
-        if !calls.isEmpty { calledAt = now }
+        if !calls.isEmpty { notifiedAt = now }
         return calls.sorted { $0.line.isWorse(than: $1.line) }
     }
 }
@@ -133,6 +143,7 @@ extension ConsoleState {
         let dueCalls = bell.removeDue(at: now, refresh: liveMonitor.overview.interval)
         let notice = Notice(dueCalls, on: contextName)
         if let worstCall = dueCalls.first, let notice {
+            // The status message leaves out the name of the context if that is the one on the screen.
             let text =
                 worstCall.context == nil ? String(notice.summary.trimmingPrefix(contextName + ": ")) : notice.summary
             bell.line = (call: worstCall, status: StatusMessage(outcome: .failed, text: text), wasShown: false)
@@ -142,6 +153,8 @@ extension ConsoleState {
         return notice.map { [.notify($0)] } ?? []
     }
 
+    /// Passes this broker's live problems to the bell if they have changed. It waits for the first answer about the
+    /// nodes, so that their existing problems are part of the first observation and are not reported as new.
     private func observeOwnProblems(_ bell: inout Bell) {
         let live = liveMonitor
         let hasNodesAnswer = live.nodes.sampledAt != nil || live.nodes.error != nil
@@ -159,13 +172,14 @@ extension ConsoleState {
         guard bell.seen.answers != contextList.lines.map(\.answeredAt) else { return }
         bell.seen.answers = contextList.lines.map(\.answeredAt)
         for line in contextList.lines where !line.isCurrent {
+            // Skip an answer that is left over from an earlier round of polling.
             guard let answeredAt = line.answeredAt, answeredAt >= since else { continue }
             bell.observe(line.problems, on: line.label.name, at: now)
         }
     }
 
-    /// Shows the reported problem as the status message, and removes it when the problem ends. A recent or pending
-    /// status message is not replaced.
+    /// Shows the reported problem as the status message, once, and removes it when the problem ends. It does not
+    /// replace a status message that is recent or pending, or that announces a node's failure.
     private mutating func showReportedProblem(_ bell: inout Bell) {
         guard let line = bell.line else { return }
         guard bell.isPresent(line.call) else {

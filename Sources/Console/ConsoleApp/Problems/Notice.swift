@@ -25,9 +25,10 @@ struct Notice: Hashable, Sendable {
         guard !problems.isEmpty else { return nil }
         contexts = Set(problems.map { $0.context ?? currentContext }).sorted()
         count = problems.count
-        lines = problems.prefix(Self.maxLines).map {
-            let text = $0.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
-            return String("\($0.context ?? currentContext): \(text)".visible.unicodeScalars.prefix(Self.maxLineLength))
+        lines = problems.prefix(Self.maxLines).map { call in
+            let sentences = call.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
+            let line = "\(call.context ?? currentContext): \(sentences)"
+            return String(line.visible.unicodeScalars.prefix(Self.maxLineLength))
         }
     }
 
@@ -37,7 +38,7 @@ struct Notice: Hashable, Sendable {
         guard !notify.command.isEmpty else { return nil }
         let rest = count > lines.count ? ["and \((count - lines.count).grouped) more"] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
-        // A nil value removes the variable from the command's environment.
+        // Keep secrets from the command. A nil value removes the variable from its environment.
         for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
         command.input = (lines + rest).joined(separator: "\n") + "\n"
         command.variables["WARREN_SUMMARY"] = summary

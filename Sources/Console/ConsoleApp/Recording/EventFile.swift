@@ -26,6 +26,7 @@ struct EventFile: Sendable {
         return lines.filter { $0.broker == broker }.suffix(EventHistory.maxEvents).map(\.event)
     }
 
+    /// Appends a broker's events, and rotates the file if it has grown beyond ``maxSize``.
     func append(_ events: [LoggedEvent], of broker: String) throws {
         let size = try file.appendLines(events.map { Line(broker: broker, event: $0) }, called: "the event log")
         guard size > Self.maxSize else { return }

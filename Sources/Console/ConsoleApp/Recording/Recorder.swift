@@ -13,7 +13,8 @@ struct Recorder {
     var events: EventFile?
     var writer: RecordingWriter?
 
-    /// Writes the events and states that have not been saved yet.
+    /// Writes the events and states that have not been saved yet. With `isLast`, it also writes the newest state and
+    /// closes the recording.
     ///
     /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
@@ -34,6 +35,7 @@ struct SavePast: Hashable, Sendable {
     let events: [LoggedEvent]
     let broker: String
 
+    /// Ignores `past`. The conformance is needed only because ``Effect`` is hashable.
     static func == (left: Self, right: Self) -> Bool { left.events == right.events && left.broker == right.broker }
     func hash(into hasher: inout Hasher) { hasher.combine(broker) }
 

@@ -30,6 +30,7 @@ extension ConsoleState {
         settings.label = "replay"
         settings.notify = nil
         var past = recording.past
+        // Show the first moment. A replay has no live state to return to.
         let firstState = past.show(0, from: nil)
         settings.queues = firstState.wantedQueues
         self.init(settings: settings, monitor: firstState, size: size)
@@ -49,13 +50,15 @@ extension ConsoleState {
                 + "\(keyName(of: .future)) step, :goto TIME, :events")
     }
 
-    /// Advances a replay by the time that has passed.
+    /// Advances a replay by the time that has passed, multiplied by its speed, and shows the state that was recorded at
+    /// the new position. The replay pauses at its end.
     mutating func play(for span: Duration) {
         guard var playback, playback.isPlaying, span > .zero, let end = past.moments.last?.state.time else { return }
         playback.position = min(playback.position + span * playback.speed, end)
         playback.isPlaying = playback.position < end
-        let place = past.place(at: playback.position)
-        if past.moments[place].state.time != past.shownTime { show(past.show(place, from: nil)) }
+        let momentIndex = past.place(at: playback.position)
+        let isAlreadyShown = past.moments[momentIndex].state.time == past.shownTime
+        if !isAlreadyShown { show(past.show(momentIndex, from: nil)) }
         self.playback = playback
     }
 }

@@ -50,6 +50,8 @@ struct ThemeFile {
         return looks
     }
 
+    /// Reads the colours and flags of one role. `path` names the role in error messages. `background` is used if the
+    /// role has no `bg`; it is nil for `text`, which supplies the default for all other roles.
     private func look(
         _ node: Node, at path: String, background: ThemeColor?
     ) throws(FileError) -> Theme.Look {

@@ -37,6 +37,7 @@ package struct ThemeLibrary: Sendable {
         }
         loadUserThemes(environment)
         guard let wanted else { return }
+        // If the requested theme's own file is invalid, report that error instead of an unknown theme.
         if let problem = problems.first(where: { $0.file.map(Self.name(ofFile:)) == wanted }) { throw problem }
         guard let theme = themes.first(where: { $0.name == wanted }) else {
             let names = themes.map(\.name).joined(separator: ", ")
@@ -48,8 +49,9 @@ package struct ThemeLibrary: Sendable {
 
     /// The theme after another one; after the last comes the first.
     package func theme(after name: String) -> Theme? {
-        let place = themes.firstIndex { $0.name == name } ?? -1
-        return themes.isEmpty ? nil : themes[(place + 1) % themes.count]
+        // If there is no theme of that name, continue with the first.
+        let index = themes.firstIndex { $0.name == name } ?? -1
+        return themes.isEmpty ? nil : themes[(index + 1) % themes.count]
     }
 
     private mutating func bringFirst(_ theme: Theme) {
@@ -57,6 +59,7 @@ package struct ThemeLibrary: Sendable {
         themes.insert(theme, at: 0)
     }
 
+    /// Adds the user's themes, each replacing any theme of the same name. Invalid files are recorded in ``problems``.
     private mutating func loadUserThemes(_ environment: [String: String]) {
         guard let folder = YAMLFile.folder(environment)?.appending(path: "themes") else { return }
         // If the directory does not exist, the user has no themes.

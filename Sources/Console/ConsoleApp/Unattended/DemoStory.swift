@@ -54,6 +54,8 @@ package struct DemoStory {
         try await story.step("Restart the node (key r)") { try await story.restart(nodes[1]) }
     }
 
+    /// Prints a heading and runs a step. An error of the endpoint or a refusal becomes a ``Failure`` that names the
+    /// step.
     private func step(_ title: String, _ work: () async throws -> Void) async throws {
         say("== \(title)")
         do {
@@ -66,6 +68,7 @@ package struct DemoStory {
         say("")
     }
 
+    /// Waits until the diagnosis has found the demo's stuck queue and its full queue, and then prints the overview.
     private func diagnose() async throws {
         try await console.wait { state in
             let troubledObjects = state.verdict.alarms.flatMap(\.problems).map(\.subject.id)
@@ -84,6 +87,8 @@ package struct DemoStory {
         say("✓ " + (try await console.carryOut(console.planPurge(of: Tour.full, keepingCopy: false))))
     }
 
+    /// Crashes a node, waits until every replicated queue has a leader on another node, and prints the Failover panel
+    /// with some time before and after the crash.
     private func crash(_ node: String) async throws {
         console.show(.failover)
         try await console.wait { !$0.monitor.watched.isEmpty && $0.monitor.isComplete(for: [.timeline]) }
@@ -99,6 +104,7 @@ package struct DemoStory {
         say("✓ \(node) has crashed, and its replicated queues have new leaders")
     }
 
+    /// Restarts a node, and waits until all nodes are serving and every queue has a leader and all its members.
     private func restart(_ node: String) async throws {
         _ = try await console.carryOut(console.plan(.inject(.node(node, .restart)), by: .restartNode))
         try await console.wait { state in
@@ -109,6 +115,7 @@ package struct DemoStory {
         say("✓ \(node) is back, and every queue has all its members")
     }
 
+    /// Waits until the cluster's timeline has advanced by this many milliseconds.
     private func watchTimeline(for milliseconds: Double) async throws {
         let end = console.state.monitor.clusterLog.now + milliseconds
         try await console.wait { $0.monitor.clusterLog.now >= end }

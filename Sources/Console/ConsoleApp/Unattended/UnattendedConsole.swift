@@ -107,15 +107,21 @@ package final class UnattendedConsole {
         return try await plan(declaration, by: .declareQueue, adding: summary)
     }
 
+    /// Reads the blast radius of a change, as its confirmation dialog would. `action` is the action that would make the
+    /// change in the console, and `summary` is appended to the plan's sentences.
+    ///
+    /// - Throws: ``Refusal`` if the change needs a majority that the cluster lacks, and the endpoint's error.
     func plan(_ mutation: Mutation, by action: Action, adding summary: [String] = []) async throws -> Plan {
         if let reason = state.majorityRefusal(of: action) {
             throw Refusal(description: "\(mutation.words.verb) \(mutation.words.title): \(reason)")
         }
         var radius = try await mutation.readConsequences(session.client.endpoint).get()
         radius.statisticsInterval = state.monitor.capabilities?.statisticsInterval ?? .zero
+        // `losesManyMessages` is nil if the number of lost messages is unknown.
+        let mayLoseMany = radius.losesManyMessages ?? true
         return Plan(
             sentences: radius.sentences(at: radius.readAt) + summary, isHarmless: radius.isHarmless,
-            needsTypedName: radius.needsTypedName || radius.losesManyMessages != false, action: action,
+            needsTypedName: radius.needsTypedName || mayLoseMany, action: action,
             mutation: mutation.confirmed(after: radius))
     }
 
@@ -137,7 +143,7 @@ package final class UnattendedConsole {
             try await sleepEvenIfCancelled(for: Self.tick)
             handlePendingEvents()
             guard let result else { continue }
-            _ = try result.get()
+            if case .failure(let error) = result { throw error }
             let status = StatusMessage.finished(plan.mutation, result)
             guard status.outcome == .accepted else { throw Refusal(description: status.text) }
             return status.text
@@ -148,7 +154,7 @@ package final class UnattendedConsole {
 
     func show(_ panel: PanelID) { run(state.show(panel)) }
 
-    /// The open panel as text, without keys and selection.
+    /// The open panel as text, without key hints, selection, status message and empty lines.
     var screen: String {
         var snapshotState = state
         snapshotState.isSnapshot = true
@@ -156,13 +162,16 @@ package final class UnattendedConsole {
         return snapshotState.render().text.split(separator: "\n").joined(separator: "\n")
     }
 
+    /// Keeps handling the broker's answers until the state meets a condition.
+    ///
     /// - Throws: The endpoint's error if it refuses the user or never answers, and `timedOut` after ``patience``.
     func wait(until condition: (ConsoleState) -> Bool) async throws {
         let start = session.client.now
         while true {
             handlePendingEvents()
             if condition(state) { return }
-            if let error = state.monitor.status.error, state.monitor.capabilities == nil { throw error }
+            let hasNeverConnected = state.monitor.capabilities == nil
+            if let error = state.monitor.status.error, hasNeverConnected { throw error }
             guard session.client.now - start < patience else {
                 throw EndpointError.timedOut(state.monitor.endpoint, after: patience)
             }
@@ -175,6 +184,7 @@ package final class UnattendedConsole {
         try await wait { $0.monitor.capabilities != nil && $0.monitor.isComplete(for: []) }
     }
 
+    /// Passes the events in the mailbox to the state, followed by a tick, and keeps the result of any finished change.
     private func handlePendingEvents() {
         for event in session.mailbox.drain() + [.tick] {
             if case .performed(_, let end) = event { result = end }
@@ -187,6 +197,7 @@ package final class UnattendedConsole {
     }
 }
 
+/// Sleeps in an unstructured task, which does not inherit the caller's cancellation.
 private func sleepEvenIfCancelled(for duration: Duration) async throws {
     let sleep = Task { try await Task.sleep(for: duration) }
     try await sleep.value

@@ -9,8 +9,10 @@ package struct Footer {
     package let right: [KeyHint]
     private let width: Int
 
-    /// Keeps all hints of `right`, and as many of `left` as fit. The rest of `left` is never evaluated.
+    /// Keeps all hints of `right`, and as many of `left` as fit. `left` may be lazy: it is read only up to the first
+    /// hint that does not fit.
     package init(left: some Sequence<KeyHint>, right: [KeyHint] = [], width: Int) {
+        // One column stays blank at each edge of the screen.
         var remainingWidth = width - 2 - right.reduce(0) { $0 + Self.width($1) }
         self.right = right
         self.width = width
@@ -32,6 +34,7 @@ package struct Footer {
     /// Each hint with the column where it begins.
     private var placedHints: [(hint: KeyHint, column: Int)] {
         var placedHints: [(hint: KeyHint, column: Int)] = []
+        // The hints at the right end one column before the edge. The last hint's gap lies outside that.
         let rightStart = right.reduce(width + 1) { $0 - Self.width($1) }
         for (hints, start) in [(left, 1), (right, rightStart)] {
             var pen = start
@@ -45,8 +48,10 @@ package struct Footer {
 
     /// The key of the hint at a clicked column; nil between two hints, and on a hint for several keys such as `↑↓`.
     package func key(at column: Int) -> Key? {
-        let clickedHint = placedHints.first { ($0.column..<$0.column + Self.textWidth($0.hint)).contains(column) }?.hint
-        return clickedHint.flatMap { Key(shortName: $0.key) }
+        for (hint, start) in placedHints where (start..<start + Self.textWidth(hint)).contains(column) {
+            return Key(shortName: hint.key)
+        }
+        return nil
     }
 
     package func draw(row: Int, _ canvas: inout Canvas) {

@@ -15,8 +15,10 @@ package struct Footnote {
         self.hint = hint
     }
 
+    /// The column at which the text begins: after the margin, and after the sign and a space if there is a sign.
     private var indent: Int { sign == nil ? 1 : 3 }
 
+    /// The text wrapped into at most three lines, or two on a short screen. A truncated text ends with an ellipsis.
     private func lines(on size: Size) -> [String] {
         let hintWidth = hint.map { TextWidth.of($0) + 2 } ?? 0
         let width = size.columns - indent - 1 - hintWidth

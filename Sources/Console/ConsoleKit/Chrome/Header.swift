@@ -34,6 +34,7 @@ package struct Header {
     /// The width that the header needs to show every piece in full.
     package var width: Int { (left + right).reduce(0) { $0 + TextWidth.of($1.text) + gap } }
 
+    /// Draws the right pieces against the right edge, and then as many of the left pieces as fit before them.
     package func draw(row: Int, _ canvas: inout Canvas) {
         let rightWidth = right.reduce(0) { $0 + TextWidth.of($1.text) } + gap * (right.count - 1)
         var column = max(0, canvas.size.columns - 1 - rightWidth)
@@ -42,10 +43,10 @@ package struct Header {
         // The first piece is the broker's name or address. It is shortened if that makes room for all the other pieces.
         let nameRoom = left.dropFirst().reduce(leftWidth) { $0 - TextWidth.of($1.text) - gap }
         var pen = 1
-        for (place, piece) in left.enumerated() {
+        for (index, piece) in left.enumerated() {
             let remainingWidth = leftWidth + 1 - pen
             // Only the first piece is cut; other pieces without room are left out.
-            let isName = place == 0
+            let isName = index == 0
             guard remainingWidth > 0, isName || TextWidth.of(piece.text) <= remainingWidth else { break }
             let maxWidth = isName && nameRoom >= minNameWidth ? nameRoom : remainingWidth
             var fittedPiece = piece

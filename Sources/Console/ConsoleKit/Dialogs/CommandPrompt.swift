@@ -1,5 +1,6 @@
 package import WarrenTerminal
 
+/// Supplies the completions that Tab offers in a ``CommandPrompt``.
 package protocol CommandCompleting {
     /// The possible completions of a line, in order.
     func completions(of line: String) -> [String]
@@ -22,6 +23,7 @@ package struct CommandPrompt: Hashable, Sendable {
 
     /// A line of the history that is being shown.
     private struct Recall: Hashable, Sendable {
+        /// The index of the line in the history.
         var place: Int
         /// What the user had typed before recalling it.
         var draft: String
@@ -61,9 +63,12 @@ package struct CommandPrompt: Hashable, Sendable {
         field.insert(text)
     }
 
+    /// Completes the line. While cycling through completions, it shows the next one (`step` is 1) or the previous one
+    /// (`step` is -1).
     private mutating func complete(_ candidates: some CommandCompleting, step: Int) {
         if let cycle {
-            return showOption(at: (cycle.place + step + cycle.options.count) % cycle.options.count, of: cycle.options)
+            let nextIndex = (cycle.place + step + cycle.options.count) % cycle.options.count
+            return showOption(at: nextIndex, of: cycle.options)
         }
         let options = candidates.completions(of: field.text)
         guard let first = options.first else { return }
@@ -85,6 +90,8 @@ package struct CommandPrompt: Hashable, Sendable {
         field = TextField(text: options[place])
     }
 
+    /// Shows the previous line of the history (`step` is -1) or the next one (`step` is 1). Going past the newest line
+    /// restores what the user had typed.
     private mutating func recall(step: Int) {
         cycle = nil
         // The index after the newest line of the history stands for the user's draft.

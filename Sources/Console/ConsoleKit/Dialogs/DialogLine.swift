@@ -1,9 +1,11 @@
 package import WarrenTerminal
 
+/// One line of a dialog's content.
 package enum DialogLine {
     case text(String, ThemeRole)
     /// A label, padded to at least ``labelWidth``, followed by a text field.
     case field(String, TextField, isFocused: Bool, width: Int = 36)
+    /// A line that can be selected: a short label, such as a key or a check box, followed by its text.
     case choice(String, String, isFocused: Bool, isGrey: Bool = false)
     /// A continuation line of a choice that is too long for one line, indented by `indent` columns.
     case rest(String, indent: Int, isFocused: Bool, isGrey: Bool)
@@ -45,6 +47,7 @@ package enum DialogLine {
     ) {
         var visibleLines = fit(lines, rows: rows)
         let textLines = lines.filter(\.isText)
+        // The other lines stay in place on every page. Only these positions are filled with the page's text.
         let textSlots = visibleLines.indices.filter { visibleLines[$0].isText }
         let hiddenCount = textLines.count - textSlots.count
         guard hiddenCount > 0 else { return (visibleLines, nil) }
@@ -52,10 +55,11 @@ package enum DialogLine {
             return (visibleLines, " \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines") ")
         }
         let pageCount = (textLines.count + textSlots.count - 1) / textSlots.count
+        // The page number wraps around, and may be negative.
         let pageIndex = (page % pageCount + pageCount) % pageCount
         guard pageIndex > 0 else { return (visibleLines, " \(hiddenCount) more: pgdn ") }
-        for (place, line) in zip(textSlots, (pageIndex * textSlots.count)...) {
-            visibleLines[place] = line < textLines.count ? textLines[line] : .empty
+        for (slot, textIndex) in zip(textSlots, (pageIndex * textSlots.count)...) {
+            visibleLines[slot] = textIndex < textLines.count ? textLines[textIndex] : .empty
         }
         return (visibleLines, " page \(pageIndex + 1) of \(pageCount) ")
     }
@@ -76,6 +80,7 @@ package enum DialogLine {
                 continue
             }
             guard let focus = lines.firstIndex(where: \.isFocusedChoice) else {
+                // No choice has the focus, so give up the remaining text or, if there is none, scroll the fields.
                 return textIndices.isEmpty
                     ? linesAroundFocus(lines, rows: rows) : fit(removing: textIndices, from: lines, rows: rows)
             }
@@ -105,6 +110,7 @@ package enum DialogLine {
         return lines.count <= rows ? lines : lines.filter { !$0.isBlank }
     }
 
+    /// The number of columns that the line needs without wrapping.
     fileprivate var width: Int {
         switch self {
         case .text(let text, _): TextWidth.of(text)
@@ -134,6 +140,8 @@ package enum DialogLine {
         }
     }
 
+    /// Draws the line in the first row of `area`. The `>` that marks the focus goes in the column to the left of the
+    /// area.
     fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
         let row = area.row
         switch self {
@@ -222,8 +230,9 @@ extension Canvas {
         putBox(title, in: area, badge: badge)
         let (visibleLines, note) = DialogLine.page(page, of: lines, rows: height - Self.dialogBorderRows)
         if let note { put(note, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog) }
-        for (place, line) in visibleLines.enumerated() {
-            line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: innerWidth, rows: 1), &self)
+        for (offset, line) in visibleLines.enumerated() {
+            let lineArea = Rect(column: area.column + 2, row: area.row + 1 + offset, columns: innerWidth, rows: 1)
+            line.draw(in: lineArea, &self)
         }
     }
 

@@ -9,11 +9,12 @@ package struct FieldKey: Hashable, Sendable {
 /// A field of any kind of form.
 package protocol FormField: Sendable {
     var key: FieldKey { get }
+    /// Creates the empty field that stands in for one that a form does not have.
     init(missing key: FieldKey)
 }
 
 extension Array where Element: FormField {
-    /// The field with a key. If the form has no such field, for example the name of an object that is being edited, the
-    /// result is an empty field that is switched off.
+    /// The field with a key, or an empty field if the form has none. For example, a form that edits an existing object
+    /// has no field for its name.
     package subscript(key: FieldKey) -> Element { first { $0.key == key } ?? Element(missing: key) }
 }

@@ -27,7 +27,8 @@ package struct Canvas {
         put(text, role, column: end - TextWidth.of(text), row: row, on: background)
     }
 
-    /// Writes a text in a column of a table; a longer text is cut in the middle.
+    /// Writes a text into a table cell that is `width` columns wide. Left-aligned text that is too long is cut in the
+    /// middle.
     package mutating func put(
         _ text: String, _ role: ThemeRole, column: Int, row: Int, cell width: Int, alignsRight: Bool
     ) {
@@ -70,6 +71,8 @@ package struct Canvas {
     /// Gives `body` direct access to the frame, for widgets that do not use theme roles.
     package mutating func draw(_ body: (inout Frame) -> Void) { body(&frame) }
 
+    /// The style of a role, with the background of another role if one is given. If that role uses reverse video, the
+    /// result does too.
     package func style(_ role: ThemeRole, on background: ThemeRole? = nil) -> Style {
         let style = theme.style(role)
         guard let background else { return style }
@@ -95,6 +98,7 @@ extension Theme {
 extension ThemeColor {
     fileprivate var color: Color {
         guard let namePlace else { return .rgb(red, green, blue) }
+        // `namePlace` is an index into `ThemeColor.names`: "default" comes first, and then the palette from 0 to 7.
         return namePlace == 0 ? .default : .indexed(UInt8(namePlace - 1))
     }
 }

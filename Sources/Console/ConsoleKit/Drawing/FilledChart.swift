@@ -18,7 +18,8 @@ package struct FilledChart {
         self.top = top ?? Self.roundTop(of: values)
     }
 
-    /// The lowest round number that no value exceeds; at least 1.
+    /// The lowest round number that no value exceeds; at least 1. A round number is a power of ten times 1, 1.5, 2, 3,
+    /// 4, 5, 6 or 8.
     package static func roundTop(of values: [Double?]) -> Double {
         var highest = 1.0
         for case let value? in values where value.isFinite { highest = max(highest, min(value, 1e15)) }
@@ -34,8 +35,8 @@ package struct FilledChart {
         let barStyle = canvas.style(role, on: background)
         let baselineStyle = canvas.style(.border, on: background)
         canvas.draw { frame in
-            for (place, value) in values.reversed().prefix(area.columns).enumerated() {
-                let column = area.endColumn - 1 - place
+            for (columnsFromRight, value) in values.reversed().prefix(area.columns).enumerated() {
+                let column = area.endColumn - 1 - columnsFromRight
                 // Heights are counted in eighths of a cell.
                 let height = height(of: value, steps: area.rows * 8)
                 for level in 0..<area.rows {
@@ -48,6 +49,7 @@ package struct FilledChart {
         }
     }
 
+    /// The height of a bar, from 0 to `steps`; nil if there is no value. A positive value is at least one step high.
     private func height(of value: Double?, steps: Int) -> Int? {
         guard let value, value.isFinite else { return nil }
         guard value > 0, top > 0 else { return 0 }

@@ -42,10 +42,12 @@ package struct LineChart {
         cutsSpike = valuesByLine.joined().contains { $0 > top }
     }
 
-    /// The highest value, ignoring a single short spike in the past that would flatten the rest of the chart.
+    /// The highest value that the scale must cover. A single short spike in the past is cut off, because it would
+    /// flatten the rest of the chart. `base` is the bottom of the scale, from which heights are measured.
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
         let maxSpikeLength = max(1, values.count / spikeShare)
+        // The highest value that remains when as many values are left out as a spike may have.
         let usualPeak = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
         let threshold = base + (usualPeak - base) * spikeFactor
         let spikeIndices = values.indices.filter { values[$0] > threshold }
@@ -61,21 +63,22 @@ package struct LineChart {
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
         var cells = [DotCell](repeating: (0, 0), count: area.columns * area.rows)
-        for number in lines.indices.reversed() { plotLine(number, in: area, into: &cells) }
+        // Plot the first line last, so that its colour wins.
+        for lineIndex in lines.indices.reversed() { plotLine(lineIndex, in: area, into: &cells) }
         let styles = lines.map { canvas.style($0.role, on: background) }
         canvas.draw { frame in
-            for (place, cell) in cells.enumerated() where cell.dots != 0 {
+            for (index, cell) in cells.enumerated() where cell.dots != 0 {
                 frame.put(
                     sign: Unicode.Scalar(Self.blankPattern + cell.dots) ?? " ",
-                    column: area.column + place % area.columns,
-                    row: area.row + place / area.columns, style: styles[cell.line])
+                    column: area.column + index % area.columns,
+                    row: area.row + index / area.columns, style: styles[cell.line])
             }
         }
     }
 
     /// Sets the dots of one line in `cells`, which cover `area` row by row.
-    private func plotLine(_ number: Int, in area: Rect, into cells: inout [DotCell]) {
-        let values = lines[number].values
+    private func plotLine(_ lineIndex: Int, in area: Rect, into cells: inout [DotCell]) {
+        let values = lines[lineIndex].values
         let dotColumns = area.columns * Self.dotsAcross
         let firstX = max(0, dotColumns - values.count)
         var previousY: Int?
@@ -85,11 +88,11 @@ package struct LineChart {
             guard let y else { continue }
             // Fill in the dots between the previous value and this one, so that a steep change is a continuous
             // line.
-            let from = previousY.map { $0 + (y - $0).signum() } ?? y
-            for y in min(from, y)...max(from, y) {
-                let cell = y / Self.dotsDown * area.columns + x / Self.dotsAcross
-                let dot = Self.dots[x % Self.dotsAcross][y % Self.dotsDown]
-                cells[cell] = (cells[cell].dots | dot, number)
+            let startY = previousY.map { $0 + (y - $0).signum() } ?? y
+            for dotY in min(startY, y)...max(startY, y) {
+                let cell = dotY / Self.dotsDown * area.columns + x / Self.dotsAcross
+                let dot = Self.dots[x % Self.dotsAcross][dotY % Self.dotsDown]
+                cells[cell] = (cells[cell].dots | dot, lineIndex)
             }
         }
     }
@@ -108,6 +111,7 @@ extension Canvas {
         _ values: (Int) -> [Double?], _ role: ThemeRole, unit: ChartUnit = .count, in area: Rect,
         on background: ThemeRole? = nil
     ) {
+        // A braille cell is two dots wide, so each column shows two values.
         let values = values(max(0, area.columns) * 2)
         guard unit.isWorthTrend(values) else { return }
         LineChart([(values, role)], fromZero: unit.isRate, minRange: unit.minRange)

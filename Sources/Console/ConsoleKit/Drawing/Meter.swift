@@ -7,6 +7,7 @@ package enum Meter {
         return bar + String(repeating: "·", count: max(0, width - bar.count))
     }
 
+    /// The squares for the used share, without padding. A share below 1 always leaves at least half a cell empty.
     fileprivate static func filledPart(_ share: Double, width: Int) -> String {
         guard share > 0, width > 0 else { return "" }
         let maxHalves = width * 2

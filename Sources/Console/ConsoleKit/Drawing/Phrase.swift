@@ -1,16 +1,17 @@
 import WarrenTerminal
 
+/// A piece of text with the theme role that it is drawn in.
 package typealias Phrase = (text: String, role: ThemeRole)
 
 extension Canvas {
     /// Writes as many phrases as fit before the column `end`, with a gap between them. The first phrase is truncated if
-    /// necessary.
+    /// necessary. Returns the column at which a further phrase would begin.
     @discardableResult
     package mutating func put(_ phrases: [Phrase], column: Int = 0, row: Int, end: Int? = nil, gap: Int = 2) -> Int {
         var pen = column
-        for (place, phrase) in phrases.enumerated() where !phrase.text.isEmpty {
+        for (index, phrase) in phrases.enumerated() where !phrase.text.isEmpty {
             let room = (end ?? size.columns) - pen
-            guard place == 0 || TextWidth.of(phrase.text) <= room else { break }
+            guard index == 0 || TextWidth.of(phrase.text) <= room else { break }
             pen += put(TextWidth.cutEnd(phrase.text, max(0, room)), phrase.role, column: pen, row: row) + gap
         }
         return pen
@@ -18,8 +19,8 @@ extension Canvas {
 
     /// Draws a dimmed message in place of an empty list.
     package mutating func putEmpty(_ text: String, from row: Int = 0) {
-        for (line, words) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
-            put(words, .dim, column: 0, row: row + line)
+        for (offset, line) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
+            put(line, .dim, column: 0, row: row + offset)
         }
     }
 }

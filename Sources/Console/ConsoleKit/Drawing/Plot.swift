@@ -87,9 +87,10 @@ package struct Plot {
         let chartArea = Rect(
             column: area.column + indent, row: area.row, columns: area.columns - indent, rows: area.rows)
         let lineChart = self.chart(columns: chartArea.columns)
-        for (label, row) in zip(labels(of: lineChart), [chartArea.row, chartArea.endRow - 1]) where hasLabels {
-            canvas.put(
-                TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label))), .dim, column: area.column, row: row)
+        let labelRows = [chartArea.row, chartArea.endRow - 1]
+        for (label, row) in zip(labels(of: lineChart), labelRows) where hasLabels {
+            let paddedLabel = TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label)))
+            canvas.put(paddedLabel, .dim, column: area.column, row: row)
         }
         lineChart.draw(in: chartArea, &canvas)
         return chartArea
@@ -110,11 +111,13 @@ package struct Plot {
         }
     }
 
+    /// The chart of all lines for a width. A braille cell is two dots wide, so each column takes two values.
     private func chart(columns: Int) -> LineChart {
         LineChart(
             lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.isRate, minRange: unit.minRange)
     }
 
+    /// The labels for the top and the bottom of a chart's scale. A `+` shows that a spike goes beyond the top.
     private func labels(of chart: LineChart) -> [String] {
         [unit.label(chart.scale.upperBound) + (chart.cutsSpike ? "+" : ""), unit.label(chart.scale.lowerBound)]
     }
@@ -135,9 +138,12 @@ package struct TimeAxis {
         self.label = label
     }
 
+    /// Draws evenly spaced time labels, with the newest time at the right, and the marks of the events in the span.
     fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
-        let visibleMarks = marks.filter { (.zero..<span.length).contains($0.age) }.map {
-            (column: area.endColumn - 1 - Int($0.age / span.length * Double(area.columns)), mark: $0)
+        var visibleMarks: [(column: Int, mark: Mark)] = []
+        for mark in marks where mark.age >= .zero && mark.age < span.length {
+            let columnsFromRight = Int(mark.age / span.length * Double(area.columns))
+            visibleMarks.append((column: area.endColumn - 1 - columnsFromRight, mark: mark))
         }
         let columnsPerLabel = 24
         let parts = max(1, area.columns / columnsPerLabel)
@@ -145,7 +151,7 @@ package struct TimeAxis {
             let text = label(span.length * (parts - part) / parts)
             let width = TextWidth.of(text)
             let column = area.column + (area.columns - width) * part / parts
-            // A mark on top of a time label would make it read as a different time.
+            // Leave out a label that a mark would cover or touch, because it would read as a different time.
             if !visibleMarks.contains(where: { (column - 1...column + width).contains($0.column) }) {
                 canvas.put(text, .dim, column: column, row: area.row)
             }

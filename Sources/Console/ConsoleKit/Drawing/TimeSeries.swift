@@ -49,6 +49,7 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         return buckets(samples.reversed(), end: end / .seconds(1), count: count, span: span / .seconds(1))
     }
 
+    /// Does the work of the generic `buckets`, for samples that are sorted oldest first. All times are in seconds.
     @usableFromInline static func buckets(
         _ samples: [(time: Double, value: Double?)], end: Double, count: Int, span: Double
     ) -> [Double?] {
@@ -57,11 +58,13 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         // Buckets begin at multiples of their length, so that a point keeps its height as the chart scrolls.
         let start = ((end / step).rounded(.up) - Double(count)) * step
         var next = samples.firstIndex { $0.time > start } ?? samples.count
-        return (1...count).map { part in
-            let limit = min(start + step * Double(part), end)
+        return (1...count).map { bucket in
+            let bucketEnd = min(start + step * Double(bucket), end)
+            // The last bucket takes all the remaining samples, so that rounding cannot leave out the newest.
+            let isLastBucket = bucket == count
             var sum = 0.0
             var valueCount = 0.0
-            while next < samples.count, samples[next].time <= limit || part == count {
+            while next < samples.count, samples[next].time <= bucketEnd || isLastBucket {
                 if let value = samples[next].value {
                     sum += value
                     valueCount += 1
@@ -69,7 +72,7 @@ package enum ChartSpan: String, CaseIterable, Sendable {
                 next += 1
             }
             if valueCount > 0 { return sum / valueCount }
-            return interpolated(at: limit, samples, next: next)
+            return interpolated(at: bucketEnd, samples, next: next)
         }
     }
 

@@ -69,12 +69,14 @@ package struct TitledBox {
         let room = area.columns - 6
         guard room > 0 else { return }
         let countText = count.map { $0 + " " } ?? ""
+        // The title makes room for the count, but keeps at least half of the border.
         let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(countText)))
         var pen = area.column + 2
         if !name.isEmpty {
             pen += canvas.put(" \(name) ", titleRole ?? (isFocused ? .title : .header), column: pen, row: top)
         }
         if pen + TextWidth.of(countText) < right { pen += canvas.put(countText, .dim, column: pen, row: top) }
+        // The key needs a space on each side, and a dash before and after it.
         if let key, pen + TextWidth.of(key) + 4 <= right { canvas.put(" \(key) ", .key, endingAt: right - 1, row: top) }
         if let note, !note.isEmpty {
             canvas.put(" \(TextWidth.cutEnd(note, room)) ", noteRole, endingAt: right - 1, row: area.endRow - 1)
@@ -88,8 +90,12 @@ extension Canvas {
     @discardableResult
     package mutating func putInBorder(_ parts: [(String, ThemeRole)], column: Int, row: Int, of box: Rect) -> Int {
         var pen = column
-        for (text, role) in parts where pen + 6 < box.endColumn {
-            pen += put(" \(TextWidth.cutEnd(text, box.endColumn - pen - 4)) ", role, column: pen, row: row)
+        let minTextWidth = 3
+        for (text, role) in parts {
+            // The two spaces, the last dash and the corner take four columns.
+            let room = box.endColumn - pen - 4
+            guard room >= minTextWidth else { break }
+            pen += put(" \(TextWidth.cutEnd(text, room)) ", role, column: pen, row: row)
         }
         return pen
     }

@@ -46,7 +46,7 @@ extension FilterTerm {
         }
     }
 
-    /// The term as a lookahead of a regular expression.
+    /// The term as a lookahead of a regular expression: `(?=.*text)`, or `(?!.*text)` if it is inverted.
     fileprivate var lookahead: String {
         switch test {
         case .contains(let text): "(?\(isInverse ? "!" : "=").*\(Self.escaped(text)))"
@@ -55,6 +55,7 @@ extension FilterTerm {
         }
     }
 
+    /// The text with a backslash before each character that is special in a regular expression.
     private static func escaped(_ text: String) -> String {
         var result = ""
         for character in text {
@@ -72,6 +73,8 @@ extension Pattern {
     /// a repeated group. It has no backreference, verb, comment or quoting, which could affect the other parts.
     package var isPlain: Bool { (try? Self.plain?.matches(portableText)) == true }
 
+    /// Matches the source text of a plain pattern. `letter` is one character, escape or character class. `unit` is a
+    /// letter or a simple group of letters, which may be repeated. `once` is any token that is not repeated.
     private static let plain = try? Pattern(
         #"""
         (?x) ^ (?: (?&once)*+ (?&unit) (?: [*+?] | \{[\d,]+\} ) [?+]?+ ){0,2} (?&once)*+ \z

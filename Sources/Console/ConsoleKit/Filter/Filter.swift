@@ -40,6 +40,7 @@ package struct Filter<Item>: Sendable {
         let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
         let fields = columns.filter { $0.field != nil }
         terms = try Self.parser(fields: fields, columns: columns).terms(of: text)
+        // These are the accessors that comparisons, text terms and regular expressions read, in that order.
         let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { column in
             let showsText = column.isShown && column.kind == .text
@@ -85,30 +86,42 @@ package struct Filter<Item>: Sendable {
 
     /// Whether an item has a value for every field that the filter compares.
     package func canJudge(_ item: Item) -> Bool {
-        terms.allSatisfy { if case .field(let place, _, _) = $0.test { compared[place](item) != nil } else { true } }
+        terms.allSatisfy { term in
+            guard case .field(let index, _, _) = term.test else { return true }
+            return compared[index](item) != nil
+        }
     }
 
+    /// Compiles one term into a function that tests an item.
+    ///
+    /// - Parameter compared: The accessors that a comparison's field index refers to.
+    /// - Parameter searched: The accessors whose text a plain or wildcard term searches.
+    /// - Parameter matched: The accessors whose text a regular expression is matched against.
     private static func test(
         _ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value],
         matched: [Column<Item>.Value]
     ) -> Test {
         let isInverse = term.isInverse
+        /// A test of whether `holds` is true for any of the accessors' texts, negated for an inverted term.
         func anyText(
             in searched: [Column<Item>.Value],
             _ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool
         ) -> Test {
             let tests = searched.map { value -> Test in
-                { if case .text(let text)? = value($0) { try holds(text, &$1) } else { false } }
+                { item, budget in
+                    guard case .text(let text)? = value(item) else { return false }
+                    return try holds(text, &budget)
+                }
             }
             let isFound = join(tests[...], decidedBy: true)
-            return { try isFound($0, &$1) != isInverse }
+            return { item, budget in try isFound(item, &budget) != isInverse }
         }
         switch term.test {
         case .contains(let needle): return anyText(in: searched) { text, _ in text.contains(ignoringCase: needle) }
         case .matches(let pattern, let isWildcard):
             return anyText(in: isWildcard ? searched : matched) { try pattern.matches($0, budget: &$1) }
-        case .field(let place, let comparison, let wanted):
-            let value = compared[place]
+        case .field(let index, let comparison, let wanted):
+            let value = compared[index]
             return { item, _ in
                 guard let actualValue = value(item) else { return false }
                 return comparison.holds(actualValue, wanted) != isInverse
@@ -116,21 +129,24 @@ package struct Filter<Item>: Sendable {
         }
     }
 
-    /// Combines tests with "or" if `result` is true, and with "and" if it is false. Splitting them in halves keeps the
-    /// call stack shallow.
+    /// Combines tests into one that stops at the first test to return `result`. That is an "or" if `result` is true,
+    /// and an "and" if it is false. Splitting the tests in halves keeps the call stack shallow.
     private static func join(_ tests: ArraySlice<Test>, decidedBy result: Bool) -> Test {
         guard tests.count > 1 else { return tests.first ?? { @Sendable _, _ in !result } }
         let first = join(tests.prefix(tests.count / 2), decidedBy: result)
         let second = join(tests.dropFirst(tests.count / 2), decidedBy: result)
-        return { try first($0, &$1) == result ? result : second($0, &$1) }
+        return { item, budget in
+            if try first(item, &budget) == result { return result }
+            return try second(item, &budget)
+        }
     }
 
     /// The lines of the filter help for these columns: the syntax, then every field with its meaning.
     package static func help(columns: [Column<Item>], searchesColumns: Bool) -> [(form: String, meaning: String)] {
-        let place = searchesColumns ? "the name or a column" : "the name, vhost or type"
+        let searchedText = searchesColumns ? "the name or a column" : "the name, vhost or type"
         let forms = [
-            ("text  !text", "\(place) contains the text (with !, does not); * stands for any characters"),
-            ("~regex", "\(searchesColumns ? place : "the name") matches the expression (PCRE), ignoring case"),
+            ("text  !text", "\(searchedText) contains the text (with !, does not); * stands for any characters"),
+            ("~regex", "\(searchesColumns ? searchedText : "the name") matches the expression (PCRE), ignoring case"),
             (
                 "field>1000",
                 "a field below or a column title; = != < <= > >=; numbers may use k, M, G; separate terms with spaces"

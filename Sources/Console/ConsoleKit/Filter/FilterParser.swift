@@ -38,13 +38,17 @@ struct FilterParser {
         return terms
     }
 
+    /// Splits a filter at whitespace outside quotes, and removes the quotes. Each word comes with the column at which
+    /// it begins.
+    ///
+    /// - Throws: ``FilterError`` if a quote is not closed.
     private func words(of text: String) throws(FilterError) -> [(letters: Word, column: Int)] {
         var words: [(letters: Word, column: Int)] = []
         var word: [Letter] = []
         var wordColumn: Int?
         var openQuoteColumn: Int?
-        for (place, character) in text.enumerated() {
-            let column = place + 1
+        for (offset, character) in text.enumerated() {
+            let column = offset + 1
             if character == "\"" {
                 openQuoteColumn = openQuoteColumn == nil ? column : nil
                 wordColumn = wordColumn ?? column
@@ -64,6 +68,8 @@ struct FilterParser {
         return words
     }
 
+    /// Parses one word. After an optional `!`, it is a regular expression if it starts with `~`, a comparison if it
+    /// contains `=`, `<` or `>`, and otherwise a text to search for, which may contain `*`.
     private func term(of word: (letters: Word, column: Int)) throws(FilterError) -> FilterTerm {
         var rest = word.letters
         let isInverse = rest.first?.is("!") == true
@@ -84,7 +90,7 @@ struct FilterParser {
         return FilterTerm(isInverse: isInverse, test: try comparison(rest, sign))
     }
 
-    /// The expression for a text in which `*` stands for any characters.
+    /// The expression for a text in which `*` stands for any characters. An error is reported at the column of `first`.
     private func wildcards(_ letters: Word, _ first: Letter) throws(FilterError) -> Pattern {
         // Escape ASCII punctuation, so that the text between the wildcards matches literally.
         let parts = letters.split { $0.is("*") }.map { part in
@@ -101,6 +107,8 @@ struct FilterParser {
         }
     }
 
+    /// Compiles the regular expression that follows `tilde`. An error is reported at the column of the invalid
+    /// character.
     private func pattern(_ letters: Word, _ tilde: Letter) throws(FilterError) -> Pattern {
         let end = (letters.last?.column ?? tilde.column) + 1
         let expected = "a regular expression"
@@ -123,8 +131,8 @@ struct FilterParser {
         let operatorRange = operatorRange(in: word, around: sign)
         let operatorText = string(word[operatorRange])
         let name = string(word[..<operatorRange.lowerBound])
-        let place = try indexOfField(name, before: operatorText, column: word[word.startIndex].column)
-        let kind = (fields + columns)[place].kind
+        let index = try indexOfField(name, before: operatorText, column: word[word.startIndex].column)
+        let kind = (fields + columns)[index].kind
         // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
         // a field that is not a number or a size.
         guard let comparison = FilterComparison(rawValue: operatorText),
@@ -136,7 +144,7 @@ struct FilterParser {
                 expected: "= or !=")
         }
         let value = try self.value(in: word, from: operatorRange.upperBound, kind: kind)
-        return .field(place, comparison, value)
+        return .field(index, comparison, value)
     }
 
     /// The indices of the whole operator, which has two characters in `!=`, `<=` and `>=`.
@@ -155,19 +163,19 @@ struct FilterParser {
     private func indexOfField(_ name: String, before operatorText: String, column start: Int) throws(FilterError) -> Int
     {
         let fieldNames = fields.compactMap(\.names.first).joined(separator: ", ")
-        let fields = fields + columns
+        let candidates = fields + columns
         guard !name.isEmpty else {
             throw FilterError(
                 column: start, problem: "no field before '\(operatorText)'",
                 expected: "one of \(fieldNames), or quotes around text containing '\(operatorText)'")
         }
-        guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
-            let suggestion = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
+        guard let index = candidates.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
+            let suggestion = Spelling.nearest(to: name, among: candidates.flatMap(\.names)) ?? "one of \(fieldNames)"
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
                 expected: "\(suggestion), or quotes around text containing '\(operatorText)'")
         }
-        return place
+        return index
     }
 
     /// Parses the part of a term after its operator.
@@ -203,14 +211,15 @@ extension FilterValue {
         }
     }
 
-    /// A decimal number, with at most one of k, M, G and T after it.
+    /// Parses a decimal number, with at most one of k, M, G and T after it. These suffixes stand for the first four
+    /// powers of `unit`. Returns nil for anything else, including the exponents and hexadecimal that `Double` accepts.
     private static func number(_ text: String, unit: Double) -> Double? {
         let suffixes: [Character] = ["k", "m", "g", "t"]
         var digits = text.lowercased()
         var scale = 1.0
-        if let last = digits.last, let place = suffixes.firstIndex(of: last) {
+        if let last = digits.last, let index = suffixes.firstIndex(of: last) {
             digits.removeLast()
-            for _ in 0...place { scale *= unit }
+            for _ in 0...index { scale *= unit }
         }
         let unsigned = digits.hasPrefix("-") ? digits.dropFirst() : digits[...]
         let maxLength = 18

@@ -2,20 +2,25 @@ import WarrenTerminal
 
 /// Formats a small table as lines of text, for a detail view.
 package enum TextTable {
-    /// Pads each column to its longest text, and truncates text that is longer than `widest`. The columns in `figures`
-    /// are right-aligned.
+    /// Pads each column to its longest text, up to `widest`. Longer text is truncated, except in the last cell of a
+    /// row. The columns in `figures` are right-aligned.
     package static func lines(_ rows: [[String]], figures: Range<Int> = 0..<0, widest: Int = 40) -> [String] {
-        let count = rows.map(\.count).max() ?? 0
-        let widths = (0..<count).map { place in
-            min(widest, rows.reduce(0) { max($0, TextWidth.of($1.dropFirst(place).first ?? "")) })
+        let columnCount = rows.map(\.count).max() ?? 0
+        var widths = [Int](repeating: 0, count: columnCount)
+        for cells in rows {
+            for (column, text) in cells.enumerated() {
+                widths[column] = min(widest, max(widths[column], TextWidth.of(text)))
+            }
         }
         return rows.map { cells in
-            cells.enumerated().map { place, text in
-                if figures.contains(place) {
-                    let isBeforeText = place == figures.last && place < cells.count - 1
-                    return TextWidth.padLeft(text, widths[place]) + (isBeforeText ? " " : "")
+            cells.enumerated().map { column, text in
+                let isLastCell = column == cells.count - 1
+                if figures.contains(column) {
+                    // An extra space separates the last figure from the left-aligned text after it.
+                    let isBeforeText = column == figures.last && !isLastCell
+                    return TextWidth.padLeft(text, widths[column]) + (isBeforeText ? " " : "")
                 }
-                return place == cells.count - 1 ? text : text.cell(widths[place])
+                return isLastCell ? text : text.cell(widths[column])
             }.joined(separator: " ")
         }
     }

@@ -2,8 +2,7 @@ import WarrenTerminal
 
 extension TextWidth {
     /// Cuts names to a width. A name first loses the parts that it shares with its neighbours, and only then its
-    /// middle.
-    /// Two different names never look the same.
+    /// middle. Two different names never look the same.
     ///
     /// ```swift
     /// TextWidth.cutDistinct(["billing.invoice-generation", "billing.dunning"], 19)
@@ -17,20 +16,22 @@ extension TextWidth {
         guard width > 2, names.contains(where: { of($0) > width }) else { return names.map { cutMiddle($0, width) } }
         let sharedParts = SharedParts(names + others())
         var cutNames = names.map { of($0) > width ? sharedParts.cut($0, width) : cutMiddle($0, width) }
-        for place in ambiguousGroups(names, cutTo: cutNames).joined() {
-            cutNames[place] = cutMiddle(names[place], width)
+        // Where dropping the shared parts has made different names look the same, cut their middles instead.
+        for index in ambiguousGroups(names, cutTo: cutNames).joined() {
+            cutNames[index] = cutMiddle(names[index], width)
         }
+        // If they still look the same, show the part where they differ. That can cause new clashes, so repeat it.
         let maxPasses = 3
         for _ in 0..<maxPasses {
             for group in ambiguousGroups(names, cutTo: cutNames) {
                 let recutNames = cutFromFirstDifference(group.map { names[$0] }, width)
-                for (place, name) in zip(group, recutNames) { cutNames[place] = name }
+                for (index, name) in zip(group, recutNames) { cutNames[index] = name }
             }
         }
         // Names that differ in several places may still look the same in a narrow column. They get their row numbers.
-        for place in ambiguousGroups(names, cutTo: cutNames).joined() {
-            let mark = "~\(place + 1)"
-            cutNames[place] = cutEnd(cutNames[place], max(0, width - mark.count)) + mark
+        for index in ambiguousGroups(names, cutTo: cutNames).joined() {
+            let mark = "~\(index + 1)"
+            cutNames[index] = cutEnd(cutNames[index], max(0, width - mark.count)) + mark
         }
         return cutNames
     }
@@ -42,7 +43,8 @@ extension TextWidth {
 
     /// Shows each of several similar names from shortly before the point where they start to differ.
     private static func cutFromFirstDifference(_ names: [String], _ width: Int) -> [String] {
-        let sharedLength = names.map { zip(names[0], $0).prefix { $0 == $1 }.count }.min() ?? 0
+        let lengthsSharedWithFirst = names.map { name in zip(names[0], name).prefix { $0 == $1 }.count }
+        let sharedLength = lengthsSharedWithFirst.min() ?? 0
         // Some shared letters make the difference readable. They get a third of the room between the two ellipses.
         let leadIn = (width - 2) / 3
         let start = max(0, sharedLength - leadIn)
@@ -60,13 +62,16 @@ private struct SharedParts {
 
     init(_ all: [String]) {
         names = Set(all)
-        let endings = Set(names.map { name in Self.separators(in: name).last.map { name[$0...] } })
+        let endings = Set(names.map { Self.lastPart(of: $0) })
         let shareOneEnding = names.count > 1 && endings.count == 1
         ending = shareOneEnding ? endings.first ?? nil : nil
         for name in names {
-            for place in Self.separators(in: name) { beginnings[name[...place], default: 0] += 1 }
+            for index in Self.separators(in: name) { beginnings[name[...index], default: 0] += 1 }
         }
     }
+
+    /// The end of a name from its last separator on; nil if it has no separator.
+    private static func lastPart(of name: String) -> Substring? { separators(in: name).last.map { name[$0...] } }
 
     /// The positions of the separators in a name. Dashes and underscores count only if the name has no `.`, `:` or `/`.
     private static func separators(in name: String) -> [String.Index] {
@@ -74,7 +79,8 @@ private struct SharedParts {
         return mainSeparators.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : mainSeparators
     }
 
-    /// Drops only as many shared parts as are needed to make the name fit.
+    /// Shortens a name to `width`. It drops the shared beginnings, then the shared ending, and only then the name's own
+    /// text, and stops as soon as the name fits. An ellipsis marks a dropped part if there is room for it.
     func cut(_ name: String, _ width: Int) -> String {
         let rest = droppingSharedBeginnings(of: name, toFit: width)
         var text = String(rest)
@@ -83,19 +89,21 @@ private struct SharedParts {
             guard TextWidth.of(beginning) < width else { return TextWidth.cutEnd(beginning, width) }
             text = beginning + "…"
         }
-        let hasRoomForMark = rest.startIndex > name.startIndex && TextWidth.of(text) < width
-        return TextWidth.cutMiddle(hasRoomForMark ? "…" + text : text, width)
+        let hasLostBeginning = rest.startIndex > name.startIndex
+        let getsLeadingEllipsis = hasLostBeginning && TextWidth.of(text) < width
+        return TextWidth.cutMiddle(getsLeadingEllipsis ? "…" + text : text, width)
     }
 
+    /// Drops the leading parts that a name shares with other names, one at a time, until it fits in `width`.
     private func droppingSharedBeginnings(of name: String, toFit width: Int) -> Substring {
         var rest = name[...]
-        for place in Self.separators(in: name) where TextWidth.of(rest) > width {
+        for index in Self.separators(in: name) where TextWidth.of(rest) > width {
             // If `orders` is listed too, `orders.dlq` keeps its beginning, which shows the queue that it belongs to.
-            let isStem = names.contains(String(name[..<place]))
-            let isPrefixShared = beginnings[name[...place], default: 0] > 1
-            let hasTextAfterSeparator = name[place...].count > 1
+            let isStem = names.contains(String(name[..<index]))
+            let isPrefixShared = beginnings[name[...index], default: 0] > 1
+            let hasTextAfterSeparator = name[index...].count > 1
             guard isPrefixShared, !isStem, hasTextAfterSeparator else { break }
-            rest = name[place...].dropFirst()
+            rest = name[index...].dropFirst()
         }
         return rest
     }

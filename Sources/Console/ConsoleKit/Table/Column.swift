@@ -41,7 +41,8 @@ package struct Column<Item>: Sendable {
 
     /// The title without abbreviations.
     package var wholeTitle: String { ColumnWords.whole[title] ?? title }
-    /// Whether its cells are texts, whose length is not known beforehand.
+    /// Whether the length of its cells is not known beforehand. That applies to text, and to any column that is hidden
+    /// while it is empty.
     var holdsText: Bool {
         if layout.hidesIfEmpty { return true }
         return kind == .text && !layout.isChart
@@ -57,15 +58,17 @@ package struct Column<Item>: Sendable {
     /// in both directions.
     package func sorted(_ items: [Item], descending: Bool) -> [Item] {
         let keys = items.map { value?($0) ?? (kind == .text ? .text("") : nil) }
-        return items.indices.sorted { left, right in
-            guard keys[left] != keys[right] else { return left < right }
-            switch (keys[left], keys[right]) {
+        let sortedIndices = items.indices.sorted { leftIndex, rightIndex in
+            guard keys[leftIndex] != keys[rightIndex] else { return leftIndex < rightIndex }
+            // The keys differ from here on, so `!= descending` reverses their order if `descending` is set.
+            switch (keys[leftIndex], keys[rightIndex]) {
             case (.text(let left)?, .text(let right)?): return (left < right) != descending
             case (.number(let left)?, .number(let right)?): return (left < right) != descending
             case (.flag?, .flag(let right)?): return right != descending
             case (_, let right): return right == nil
             }
-        }.map { items[$0] }
+        }
+        return sortedIndices.map { items[$0] }
     }
 }
 
@@ -91,6 +94,7 @@ struct ColumnLayout {
     /// Whether other columns are dropped before a name is truncated.
     var keepsWhole = false
 
+    /// The column's width in a table that is `table` cells wide.
     func width(in table: Int) -> Int { wider.last { $0.table <= table }?.width ?? width }
 }
 
@@ -99,6 +103,7 @@ struct ColumnLayout {
 extension Column {
     package typealias Read<Part> = @Sendable (Item) -> Part
 
+    /// A column whose `value` is sorted and compared, and whose `text` is shown. Numbers are right-aligned.
     private init(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ kind: FilterKind,
         _ value: @escaping Value, _ text: @escaping Read<String?>
@@ -121,6 +126,7 @@ extension Column {
         Self(title, width, priority, meaning, .text, { read($0).map(FilterValue.text) }, read)
     }
 
+    /// A column of whole numbers.
     package static func count(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
@@ -138,6 +144,7 @@ extension Column {
         }
     }
 
+    /// A column of sizes in bytes.
     package static func bytes(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
@@ -167,14 +174,17 @@ extension Column {
         text(name, 0, 0, meaning, read).field(name)
     }
 
+    /// A whole number that a filter can compare, but that has no column in the table.
     package static func field(_ name: String, _ meaning: String, count read: @escaping Read<Int?>) -> Self {
         count(name, 0, 0, meaning, read).field(name)
     }
 
+    /// A floating-point number that a filter can compare, but that has no column in the table.
     package static func field(_ name: String, _ meaning: String, number read: @escaping Read<Double?>) -> Self {
         number(name, 0, 0, meaning, read).field(name)
     }
 
+    /// A yes-or-no value that a filter can compare, but that has no column in the table.
     package static func field(_ name: String, _ meaning: String, flag read: @escaping Read<Bool?>) -> Self {
         Self(name, 0, 0, meaning, .flag, { read($0).map(FilterValue.flag) }) { read($0).map { $0 ? "yes" : "no" } }
             .field(name)
@@ -228,7 +238,9 @@ extension Column {
 
     /// Sets the text of the cells, for text that depends on the column's width.
     package func drawn(_ text: @escaping @Sendable (Item, _ width: Int) -> String?) -> Self {
-        with { $0.text = { text($0, $1) ?? Figures.notProvided } }
+        with { column in
+            column.text = { item, width in text(item, width) ?? Figures.notProvided }
+        }
     }
 
     /// Draws a sparkline in each cell. `values` returns `count` values, the oldest first.
@@ -251,15 +263,24 @@ extension Column {
 
     /// Sets the theme role of each cell. If `role` returns nil, the cell keeps its previous role.
     package func styled(_ role: @escaping Read<ThemeRole?>) -> Self {
-        with { $0.role = { [plain = self.role] in role($0) ?? plain($0) } }
+        let previousRole = self.role
+        return with { column in
+            column.role = { item in role(item) ?? previousRole(item) }
+        }
     }
 
+    /// Sets the theme role of the cells whose item meets `condition`; by default, of all cells.
     package func styled(_ role: ThemeRole, if condition: @escaping Read<Bool> = { _ in true }) -> Self {
         styled { condition($0) ? role : nil }
     }
 
     /// Dims the cell if its number is 0 or not provided.
-    package var dimmedIfZero: Self { styled(.dim) { [value] in (value?($0) ?? .number(0)) == .number(0) } }
+    package var dimmedIfZero: Self {
+        styled(.dim) { [value] item in
+            guard let cellValue = value?(item) else { return true }
+            return cellValue == .number(0)
+        }
+    }
 
     /// Adapts the column to another row type, from which `item` extracts the original item.
     package func reading<Outer>(_ item: @escaping @Sendable (Outer) -> Item) -> Column<Outer> {

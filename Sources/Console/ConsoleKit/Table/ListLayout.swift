@@ -11,14 +11,15 @@ package struct ListLayout: Hashable, Sendable {
     /// The area that describes the selected row; nil if the list is empty or the panel is too short.
     package let preview: Rect?
 
-    /// The area of the column headers and the rows. It starts next to the left border, where the selection marker is
-    /// drawn.
+    /// The area of the column headers and the rows. It has a blank column before the right border, but none after the
+    /// left border, because the selection marker is drawn there.
     package var table: Rect { Rect(column: 1, row: 1, columns: box.columns - 3, rows: box.rows - 2) }
     /// How many rows fit under the column headers.
     package var rowCount: Int { max(0, table.rows - 1) }
 
-    /// How many screen rows are reserved for the preview, however long the list is: room for details and charts, for a
-    /// box with two lines, for a box with one line, or none.
+    /// How many screen rows are reserved for the preview, however long the list is. A tall panel reserves 14 for
+    /// details and charts. Shorter panels reserve a box with two lines of text (4 rows), with one line (3 rows), or
+    /// nothing.
     private static func reservedRows(inPanelOf rows: Int) -> Int {
         if rows >= previewHeight { return 14 }
         if rows >= 12 { return 4 }

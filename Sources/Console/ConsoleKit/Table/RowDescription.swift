@@ -20,8 +20,10 @@ package struct RowDescription: Hashable {
         }
     }
 
-    /// The text in at most `limit` lines; the second sentence only if it fits completely.
+    /// Wraps the text into at most `limit` lines, and ends it with "…" if it is cut off. The second sentence is
+    /// included only if it fits completely.
     package func lines(width: Int, limit: Int) -> [String] {
+        // Wrapping to one line more than the limit reveals whether a text is too long.
         if let more {
             let bothSentences = TextWidth.wrap(text + " " + more, width, limit: limit + 1)
             if bothSentences.count <= limit { return bothSentences }

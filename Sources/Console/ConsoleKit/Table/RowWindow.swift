@@ -4,21 +4,23 @@ package struct RowWindow: Hashable, Sendable {
     package private(set) var top = 0
     /// Whether the selected row keeps its line on the screen while others move around it.
     package var keepsRowInPlace = false
-    /// The line of the screen that shows the selected row.
-    private var line: Int?
+    /// The line of the window that shows the selected row, counted from ``top``; nil until the next scroll.
+    private var selectedLine: Int?
 
     package init() {}
 
     /// Forgets the line of the selected row, because the user has moved the selection.
-    package mutating func forgetSelectedLine() { line = nil }
+    package mutating func forgetSelectedLine() { selectedLine = nil }
 
-    /// Brings the selected row into the window.
+    /// Scrolls a list of `count` rows so that the row at `cursor` is among the `height` visible ones. With
+    /// ``keepsRowInPlace``, that row also stays on the same line, as far as the ends of the list allow.
     package mutating func scroll(toCursor cursor: Int, count: Int, height: Int) {
-        if keepsRowInPlace, let line {
-            top = max(0, min(cursor - line, count - height))
+        if keepsRowInPlace, let selectedLine {
+            top = max(0, min(cursor - selectedLine, count - height))
         }
         top = Self.top(previous: top, selected: cursor, visible: height, count: count)
-        if !keepsRowInPlace || line == nil { line = cursor - top }
+        let isLinePinned = keepsRowInPlace && selectedLine != nil
+        if !isLinePinned { selectedLine = cursor - top }
     }
 
     /// The first row that would be visible at the given height. This does not change the window.
@@ -32,6 +34,7 @@ package struct RowWindow: Hashable, Sendable {
         let visible = max(visible, 1)
         let top = max(0, min(previous, count - visible))
         guard let selected, selected >= 0, selected < count else { return top }
-        return max(min(top, selected), selected - visible + 1)
+        let topWithSelectionAtBottom = selected - visible + 1
+        return max(min(top, selected), topWithSelectionAtBottom)
     }
 }

@@ -2,6 +2,9 @@ import WarrenTerminal
 
 /// Computes the widths of the columns. Room goes first to the columns that an 80-column screen shows, then to their
 /// full titles, then to further columns, and last to texts that would be truncated.
+///
+/// An `index` refers to `columns`. A `place` is a column's position from the left, so `order[place]` is its index.
+/// `widths` has one element for each place, and `width` is the width of the whole table. All widths are in cells.
 extension Table {
     private static var standardWidth: Int { 80 }
     /// The minimum table width at which the main columns, whose priority number is at most ``mainPriority``, are kept
@@ -26,32 +29,38 @@ extension Table {
     /// table does not shift when a state changes. A wider text column may shrink to fit its texts.
     private static var maxFixedTextWidth: Int { 12 }
 
+    /// The width of the longest text in the column at `index`; 0 if that column holds no text.
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
     /// The positions of the columns at a width. Empty columns are left out before a name is truncated.
     package func layout(width: Int) -> TableLayout {
         let layout = layoutOfAllColumns(width: width)
         let cutsName = layout.places.contains { columns[$0.index].isName && $0.width < longest($0.index) }
-        guard cutsName, !showsAllColumns, layout.places.contains(where: { isEmpty($0.index) }) else { return layout }
+        guard cutsName, !showsAllColumns else { return layout }
+        let showsEmptyColumn = layout.places.contains { isEmpty($0.index) }
+        guard showsEmptyColumn else { return layout }
         var table = self
         table.omitted = Set(columns.indices.filter(isEmpty))
         return table.layoutOfAllColumns(width: width)
     }
 
+    /// Sizes the columns in `order`, and positions those that fit from left to right.
     private func layoutOfAllColumns(width: Int) -> TableLayout {
         let order = order
         var widths = initialWidths(width: width)
         makeRoomForWholeTitles(&widths, width: width)
         let indentedPlaces = shareSpareRoom(&widths, width: width)
-        var pen = 1
-        let places = places(widths, width: width).map { place in
+        // The first cell of a row holds its marker.
+        var offset = 1
+        var places: [TableLayout.Place] = []
+        for place in placesThatFit(widths, width: width) {
             let index = order[place]
             let indent = indentedPlaces.contains(place) ? 1 : 0
             let fitsWholeTitle = wholeTitleWidth(index) <= widths[place] - indent
-            defer { pen += widths[place] + 1 }
-            return TableLayout.Place(
-                index: index, column: pen + indent, width: max(0, min(widths[place], width - pen) - indent),
-                title: fitsWholeTitle ? columns[index].wholeTitle : columns[index].title)
+            let title = fitsWholeTitle ? columns[index].wholeTitle : columns[index].title
+            let visibleWidth = max(0, min(widths[place], width - offset) - indent)
+            places.append(TableLayout.Place(index: index, column: offset + indent, width: visibleWidth, title: title))
+            offset += widths[place] + 1
         }
         let scrolledOutCount = min(firstColumn, order.count { !columns[$0].isName })
         return TableLayout(places: places, dropped: order.count - places.count - scrolledOutCount)
@@ -60,22 +69,26 @@ extension Table {
     /// The width of the full title, including the sort mark; 0 if the title is not abbreviated.
     private func wholeTitleWidth(_ index: Int) -> Int {
         let column = columns[index]
-        return column.wholeTitle == column.title ? 0 : column.wholeTitle.count + (sort?.column == index ? 1 : 0)
+        guard column.wholeTitle != column.title else { return 0 }
+        let sortMarkWidth = sort?.column == index ? 1 : 0
+        return column.wholeTitle.count + sortMarkWidth
     }
 
-    /// The positions in `order` of the columns that fit. Columns are dropped until the rest fit: the highest priority
-    /// number first, and the rightmost first among equals.
-    private func places(_ widths: [Int], width: Int) -> [Int] {
+    /// The places of the columns that fit. Columns are dropped until the rest fit: the highest priority number first,
+    /// and the rightmost first among equals. A column with priority 0 is never dropped.
+    private func placesThatFit(_ widths: [Int], width: Int) -> [Int] {
         let order = order
         let dropsFromRight = showsAllColumns || chosen != nil
         let scrolledOutPlaces = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
+        // Columns that are meant for wide tables also appear in a narrow one if the user has asked for them or
+        // scrolled.
         let ignoresMinWidths = dropsFromRight || firstColumn > 0
         var visiblePlaces = order.indices.filter { place in
             guard !scrolledOutPlaces.contains(place) else { return false }
             return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
         let priorities = dropPriorities(dropsFromRight: dropsFromRight)
-        while spare(widths, visiblePlaces, width: width) < 0,
+        while spareWidth(widths, visiblePlaces, width: width) < 0,
             let leastImportant = visiblePlaces.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
             priorities[leastImportant] > 0
         {
@@ -84,7 +97,8 @@ extension Table {
         return visiblePlaces
     }
 
-    /// The priority number of each column, in display order. The name has 0, and so is never dropped.
+    /// The priority number of each column, in display order. The name has 0, and so is never dropped. With
+    /// `dropsFromRight`, the numbers rise from left to right, whatever priorities the columns declare.
     private func dropPriorities(dropsFromRight: Bool) -> [Int] {
         order.enumerated().map { place, index -> Int in
             if columns[index].isName { return 0 }
@@ -94,8 +108,8 @@ extension Table {
 
     /// The width that these columns leave unused; negative if they do not fit. Each column takes one extra cell on its
     /// left, for a space or the row's marker.
-    private func spare(_ widths: [Int], _ places: [Int], width: Int) -> Int {
-        places.reduce(width) { $0 - widths[$1] - 1 }
+    private func spareWidth(_ widths: [Int], _ places: [Int], width: Int) -> Int {
+        places.reduce(width) { remaining, place in remaining - widths[place] - 1 }
     }
 
     /// The initial column widths, in display order. A column is widened for a long text or its full title, but only if
@@ -104,34 +118,36 @@ extension Table {
         let order = order
         let baseWidth = min(width, Self.standardWidth)
         let minWidths = order.map { columns[$0].layout.width(in: baseWidth) }
-        var essentialPlaces = places(minWidths, width: baseWidth)
+        var essentialPlaces = placesThatFit(minWidths, width: baseWidth)
         var widths = order.map { columns[$0].layout.width(in: width) }
         // Size the name column first, because its width decides which other columns still fit.
-        if let name = order.firstIndex(where: { columns[$0].isName }) {
-            let roomAtBaseWidth = minWidths[name] + spare(minWidths, essentialPlaces, width: baseWidth)
-            let nameLimit = nameLimit(at: name, atLeast: roomAtBaseWidth, widths, width: width)
-            widths[name] = max(minWidths[name], min(longest(order[name]), nameLimit))
-            essentialPlaces = places(widths, width: width).filter(essentialPlaces.contains)
+        if let namePlace = order.firstIndex(where: { columns[$0].isName }) {
+            let roomAtBaseWidth = minWidths[namePlace] + spareWidth(minWidths, essentialPlaces, width: baseWidth)
+            let nameLimit = nameLimit(at: namePlace, atLeast: roomAtBaseWidth, widths, width: width)
+            widths[namePlace] = max(minWidths[namePlace], min(longest(order[namePlace]), nameLimit))
+            essentialPlaces = placesThatFit(widths, width: width).filter(essentialPlaces.contains)
         }
         let wantedWidths = order.indices.map { wantedWidth(of: order[$0], currentWidth: widths[$0], width: width) }
         return granting(wantedWidths, from: widths, keeping: essentialPlaces, width: width)
     }
 
-    /// The width to which the name column, at position `name` in display order, may grow.
-    private func nameLimit(at name: Int, atLeast minLimit: Int, _ widths: [Int], width: Int) -> Int {
+    /// The width to which the name column may grow: `minLimit`, or more in a wide table. A name that is kept whole may
+    /// also take the room of all columns but the most important ones.
+    private func nameLimit(at namePlace: Int, atLeast minLimit: Int, _ widths: [Int], width: Int) -> Int {
         let order = order
         let shareOfWideTable = width > Self.standardWidth ? width / 2 - Self.nameShareDeduction : 0
         let limit = max(minLimit, shareOfWideTable)
-        guard columns[order[name]].layout.keepsWhole else { return limit }
+        guard columns[order[namePlace]].layout.keepsWhole else { return limit }
         let maxKeptPriority = width < Self.narrowWidth ? 0 : Self.mainPriority
-        let indispensablePlaces = order.indices.filter {
-            $0 != name && columns[order[$0]].layout.priority <= maxKeptPriority
+        let indispensablePlaces = order.indices.filter { place in
+            place != namePlace && columns[order[place]].layout.priority <= maxKeptPriority
         }
-        let roomBesideIndispensable = spare(widths, indispensablePlaces, width: width) - 1
+        let roomBesideIndispensable = spareWidth(widths, indispensablePlaces, width: width) - 1
         return max(limit, min(Self.maxNameWidth, roomBesideIndispensable))
     }
 
-    /// The width that a column needs for its full title and its longest text.
+    /// The width that a column needs for its full title and its longest text, within the limits for its kind. The name
+    /// column keeps `currentWidth`, because it has been sized already.
     private func wantedWidth(of index: Int, currentWidth: Int, width: Int) -> Int {
         let column = columns[index]
         if column.isName { return currentWidth }
@@ -139,9 +155,9 @@ extension Table {
             return max(currentWidth, min(longest(index), width / Self.leadingShareDivisor))
         }
         let isWide = width > Self.standardWidth
+        let isAbbreviated = column.wholeTitle != column.title
         // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
-        let titleWidth =
-            isWide && column.wholeTitle != column.title ? column.wholeTitle.count + 1 : wholeTitleWidth(index)
+        let titleWidth = isWide && isAbbreviated ? column.wholeTitle.count + 1 : wholeTitleWidth(index)
         guard column.holdsText else { return max(currentWidth, titleWidth) }
         let mayShrink = isWide && currentWidth > Self.maxFixedTextWidth
         let minWidth = mayShrink ? column.title.count + 1 : currentWidth
@@ -155,7 +171,7 @@ extension Table {
         -> [Int]
     {
         var widths = currentWidths
-        var spare = spare(widths, essentialPlaces, width: width)
+        var spare = spareWidth(widths, essentialPlaces, width: width)
         let increases = zip(wantedWidths, currentWidths).map { wanted, current in wanted - current }
         for place in increases.indices.sorted(by: { increases[$0] < increases[$1] }) {
             if essentialPlaces.contains(place) {
@@ -181,24 +197,26 @@ extension Table {
     private func shortfalls(of places: [Int], _ widths: [Int], wanted: (_ place: Int) -> Int) -> [(
         place: Int, width: Int
     )] {
-        places.map { (place: $0, width: wanted($0) - widths[$0]) }.filter { $0.width > 0 }.sorted {
-            $0.width < $1.width
-        }
+        let differences = places.map { place in (place: place, width: wanted(place) - widths[place]) }
+        return differences.filter { $0.width > 0 }.sorted { $0.width < $1.width }
     }
 
     /// Takes unused width from text columns to spell out abbreviated titles, starting with the title that needs the
     /// least extra width.
     private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
         let order = order
-        let visiblePlaces = places(widths, width: width)
-        var spare = max(0, spare(widths, visiblePlaces, width: width))
+        let visiblePlaces = placesThatFit(widths, width: width)
+        var spare = max(0, spareWidth(widths, visiblePlaces, width: width))
         var unusedWidths = order.indices.map { place in
             visiblePlaces.contains(place) ? unusedWidth(of: order[place], currentWidth: widths[place]) : 0
         }
         let shortfalls = shortfalls(of: visiblePlaces, widths) { wholeTitleWidth(order[$0]) }
-        for (place, shortfall) in shortfalls where shortfall <= unusedWidths.reduce(spare, +) {
+        for (place, shortfall) in shortfalls {
+            let availableWidth = unusedWidths.reduce(spare, +)
+            guard shortfall <= availableWidth else { continue }
             widths[place] += shortfall
             spare -= shortfall
+            // Cover any deficit one cell at a time, each from the column with the most unused width.
             while spare < 0, let donor = unusedWidths.indices.max(by: { unusedWidths[$0] < unusedWidths[$1] }) {
                 unusedWidths[donor] -= 1
                 widths[donor] -= 1
@@ -207,15 +225,16 @@ extension Table {
         }
     }
 
-    /// Distributes the remaining width. Returns the columns that were indented by one cell, because their text would
-    /// otherwise run into the number to their left.
+    /// Distributes the remaining width: first to the name, then to indents, truncated texts and charts, and last as
+    /// padding. Returns the places of the columns that were indented by one cell, because their text would otherwise
+    /// run into the number to their left.
     private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
         let order = order
-        let visiblePlaces = places(widths, width: width)
-        var spare = max(0, spare(widths, visiblePlaces, width: width))
+        let visiblePlaces = placesThatFit(widths, width: width)
+        var spare = max(0, spareWidth(widths, visiblePlaces, width: width))
         /// Widens each column towards its `wanted` width. The column that needs the least comes first, so that one very
         /// long text does not take all the room.
-        func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
+        func widen(_ wanted: (Column<Item>, _ longest: Int, _ currentWidth: Int) -> Int) {
             let shortfalls = self.shortfalls(of: visiblePlaces, widths) { place in
                 wanted(columns[order[place]], longest(order[place]), widths[place])
             }
@@ -233,7 +252,7 @@ extension Table {
         spare -= indentedPlaces.count
         widen { _, longest, _ in longest }
         widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }
-        widen { _, _, own in own + Self.maxPadding }
+        widen { _, _, currentWidth in currentWidth + Self.maxPadding }
         for place in indentedPlaces { widths[place] += 1 }
         return indentedPlaces
     }

@@ -28,7 +28,8 @@ package struct Table<Item> {
         self.longestCells = longestCells
     }
 
-    /// The indices of the columns, from the left.
+    /// The indices of the columns to lay out, from left to right: those before the name, then the chosen ones. Columns
+    /// that are omitted, or hidden while they are empty, are left out.
     var order: [Int] {
         let leadingColumns = columns.indices.filter { columns[$0].isBeforeName }
         let otherColumns = (chosen ?? Array(columns.indices)).filter { !columns[$0].isBeforeName }
@@ -49,6 +50,7 @@ package struct Table<Item> {
             var longest = 0
             for item in items {
                 let text = column.text(item, .max)
+                // Measuring is slow, and a text is never wider than its number of bytes, so skip the short ones.
                 if text.utf8.count > longest { longest = max(longest, TextWidth.of(text)) }
             }
             return longest
@@ -60,15 +62,14 @@ package struct Table<Item> {
     package func plainLines(_ items: [Item]) -> [String] {
         let textColumns = order.map { columns[$0] }.filter { !$0.layout.isChart }
         let unlimitedWidth = 100_000
-        let cells = textColumns.map { column -> [String] in
-            let texts =
-                [column.wholeTitle]
-                + items.map { column.text($0, unlimitedWidth).visible }.map { $0.isEmpty ? "-" : $0 }
+        let paddedColumns = textColumns.map { column -> [String] in
+            let cells = items.map { column.text($0, unlimitedWidth).visible }
+            let texts = [column.wholeTitle] + cells.map { $0.isEmpty ? "-" : $0 }
             let width = texts.widest { $0 }
             return texts.map { column.alignsRight ? TextWidth.padLeft($0, width) : TextWidth.padRight($0, width) }
         }
         return (0...items.count).map { row in
-            var line = cells.map { $0[row] }.joined(separator: "  ")
+            var line = paddedColumns.map { $0[row] }.joined(separator: "  ")
             while line.last == " " { line.removeLast() }
             return line
         }
@@ -117,11 +118,13 @@ package struct Table<Item> {
         }
     }
 
-    /// The text of each item in a column, abbreviated for the column's width.
+    /// The text of each item in a column, abbreviated for the column's width. Names are cut so that they still differ
+    /// from each other.
     private func cellTexts(at place: TableLayout.Place, _ items: [Item]) -> [String] {
         let column = columns[place.index]
         let width = place.width
         let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
+        // Given an unlimited width, the column writes whole words instead of abbreviations.
         var texts = items.map { column.text($0, hasRoomForWords ? .max : width) }
         if column.holdsText { texts = texts.map { shorten($0, width) } }
         if column.isName || column.isBeforeName { texts = TextWidth.cutDistinct(texts, width) }
@@ -149,7 +152,8 @@ package struct Table<Item> {
         }
     }
 
-    /// Draws the trends of a column, each on its own scale.
+    /// Draws a sparkline for each item, each on its own scale; does nothing for a column without sparklines. `area` is
+    /// the column's area, including its header.
     private func drawTrends(
         _ column: Column<Item>, _ items: [Item], in area: Rect, selected: Int?, isOld: Bool, _ canvas: inout Canvas
     ) {
@@ -158,9 +162,9 @@ package struct Table<Item> {
         // to read.
         let selected = canvas.style(.selection).attributes.contains(.reverse) ? nil : selected
         for (row, item) in items.enumerated() {
-            canvas.putTrend(
-                { series(item, $0) }, isOld ? .stale : column.role(item), in: area.below(1 + row).top(1),
-                on: row == selected ? .selection : nil)
+            let role: ThemeRole = isOld ? .stale : column.role(item)
+            let background: ThemeRole? = row == selected ? .selection : nil
+            canvas.putTrend({ count in series(item, count) }, role, in: area.below(1 + row).top(1), on: background)
         }
     }
 }

@@ -4,7 +4,7 @@ package struct TableExport: Hashable, Sendable {
     package var name: String
     /// The column headers.
     package var heads: [String]
-    /// The rows, a cell for each column; empty if a value is not provided.
+    /// The rows, with a cell for each column. A cell is empty if the broker does not provide its value.
     package var rows: [[String]]
 
     package init(name: String, heads: [String], rows: [[String]]) {
@@ -17,7 +17,7 @@ package struct TableExport: Hashable, Sendable {
     package init<Item>(name: String, columns: [Column<Item>], items: [Item]) {
         self.init(
             name: name, heads: columns.map { $0.title.lowercased() },
-            rows: items.map { item in columns.map { Self.exact($0.value?(item)) } })
+            rows: items.map { item in columns.map { column in Self.exact(column.value?(item)) } })
     }
 
     /// The text of the file. Cells are quoted if necessary. A text that a spreadsheet would take for a formula gets an
@@ -28,6 +28,7 @@ package struct TableExport: Hashable, Sendable {
         return text
     }
 
+    /// A cell as it is written to the file, protected from being read as a formula or as several cells.
     private static func quoted(_ cell: String) -> String {
         // A number may begin with a sign; any other text must not begin like a formula.
         let isFormula = cell.first.map { "=+-@\t\r".contains($0) } ?? false
@@ -37,7 +38,8 @@ package struct TableExport: Hashable, Sendable {
         return needsQuotes ? "\"" + safeCell.replacing("\"", with: "\"\"") + "\"" : safeCell
     }
 
-    /// A value without rounding; empty if it is not provided.
+    /// A value without rounding; empty if it is not provided. A whole number is written without ".0", unless it is so
+    /// large that a `Double` may not hold all its digits.
     private static func exact(_ value: FilterValue?) -> String {
         switch value {
         case .text(let text): text

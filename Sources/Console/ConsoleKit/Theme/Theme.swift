@@ -19,7 +19,7 @@ package struct Theme: Hashable, Sendable {
         }
     }
 
-    /// Its name, by which `--theme` finds it.
+    /// The name by which `--theme` selects this theme.
     package let name: String
     private let looks: [ThemeRole: Look]
 

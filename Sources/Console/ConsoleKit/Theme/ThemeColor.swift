@@ -43,6 +43,7 @@ package struct ThemeColor: Hashable, Sendable {
         return (lighter + 0.05) / (darker + 0.05)
     }
 
+    /// The brightness from 0 for black to 1 for white. The formula is from WCAG 2.2, "relative luminance".
     private var luminance: Double {
         func linear(_ channel: UInt8) -> Double {
             let value = Double(channel) / 255

@@ -60,7 +60,7 @@ package final class Action: Sendable {
         self.run = run
     }
 
-    /// Where an action is available, if it does not belong to particular panels.
+    /// Where an action is available. With `panelsThatNameIt`, only the panels that list it in their actions offer it.
     package enum Scope: Sendable { case panelsThatNameIt, everywhere, lists, details, listsAndDetails }
 
     /// What an action's command does with an object name that follows it.
@@ -92,6 +92,7 @@ package final class Action: Sendable {
             case .down: 1
             case .pageUp: -max(1, height - 1)
             case .pageDown: max(1, height - 1)
+            // Further than any list is long, but small enough that adding it to a row number cannot overflow.
             case .first: -Int(Int32.max)
             case .last: Int(Int32.max)
             }

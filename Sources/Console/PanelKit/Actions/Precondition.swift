@@ -15,21 +15,25 @@ package struct Precondition: Sendable {
 }
 
 extension Precondition {
-    /// A condition on the endpoint. It counts as met until the endpoint has answered.
+    /// A condition on the endpoint's capabilities. `refusal` returns why it is not met, or nil if it is. The condition
+    /// counts as met until the endpoint has answered.
     package static func endpoint(_ refusal: @escaping @Sendable (EndpointCapabilities, any PanelContext) -> String?)
         -> Precondition
     {
-        Precondition { state in state.monitor.capabilities.flatMap { refusal($0, state) } }
+        Precondition { state in
+            guard let capabilities = state.monitor.capabilities else { return nil }
+            return refusal(capabilities, state)
+        }
     }
 
-    /// The broker must have a feature.
+    /// A condition that the broker has a feature. `refusal` returns why the feature is missing, or nil if it is there.
     package static func feature(_ refusal: @escaping @Sendable (EndpointCapabilities) -> String?) -> Precondition {
         var condition = endpoint { endpoint, _ in refusal(endpoint) }
         condition.isFeature = true
         return condition
     }
 
-    /// The user must have a tag.
+    /// A condition that the logged-in user has a tag. It counts as met if the endpoint reports no user.
     package static func tag(_ tag: EndpointUser.Tag) -> Precondition {
         endpoint { endpoint, _ in
             guard let user = endpoint.user, !user.has(tag) else { return nil }

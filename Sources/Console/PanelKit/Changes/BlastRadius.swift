@@ -55,10 +55,12 @@ package struct BlastRadius: Sendable {
 
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
 
-    /// The warnings and the side effects.
+    /// The warnings, followed by the side effects. The side effects are coloured as warnings only if they endanger
+    /// messages.
     var warningPhrases: [Phrase] {
-        let role: ThemeRole = effects.endangersMessages ? .warning : .text
-        return (warnings + effects.planWarnings).map { ($0, .warning) } + effects.sentences.map { ($0, role) }
+        let effectRole: ThemeRole = effects.endangersMessages ? .warning : .text
+        let allWarnings = warnings + effects.planWarnings
+        return allWarnings.map { ($0, .warning) } + effects.sentences.map { ($0, effectRole) }
     }
 
     /// Whether there is nothing to ask the user about, besides the change itself.

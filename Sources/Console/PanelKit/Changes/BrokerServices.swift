@@ -43,6 +43,7 @@ package struct BrokerServices: Sendable {
     package typealias Watch =
         @Sendable (_ name: String, _ report: @Sendable (Result<BrokerSummary, EndpointError>) -> Void) async -> Void
 
+    /// This broker's worker of the given type, which is created at its first use.
     package func worker<Kind: Worker>(_ type: Kind.Type) -> Kind { workers.worker(type, self) }
 
     /// Casts the endpoint to the protocol of an optional feature.

@@ -10,7 +10,7 @@ package import WarrenTerminal
 package struct BulkDialog: Sendable {
     package enum Focus: Hashable, Sendable { case cancel, field, confirm, option }
 
-    /// The changes and their description.
+    /// One way to make the changes, with or without safety copies, and its description.
     package struct Variant: Sendable {
         package let mutations: [Mutation]
         /// Why the user must type the number of queues to confirm; nil if a single key press is enough.
@@ -43,10 +43,12 @@ package struct BulkDialog: Sendable {
     package let openedAt: Duration
     /// Identifies the request that reads the side effects from the broker; nil until that request is sent.
     package var ticket: Ticket?
+    /// The state of the request that reads the side effects.
     package var lookup: ConfirmDialog.Lookup
     package private(set) var focus = Focus.cancel
     package private(set) var field = TextField()
 
+    /// Creates the dialog. `alternative` is the variant that keeps safety copies, if the user may choose that.
     package init(
         _ title: String, button: String, _ variant: Variant, keepingCopies alternative: Variant? = nil,
         undo: Undo? = nil,
@@ -59,14 +61,16 @@ package struct BulkDialog: Sendable {
         self.undo = undo
         self.listedAt = listedAt
         openedAt = now
-        lookup = variant.firstLookup
+        lookup = variant.initialLookup
     }
 
+    /// The changes to send. Once the side effects are known, they are prepared by ``Mutation/confirmed(after:)``.
     package var mutations: [Mutation] {
         guard case .known(let radius) = lookup else { return variant.mutations }
         return variant.mutations.map { $0.confirmed(after: radius) }
     }
 
+    /// Why the user must type the number of changes to confirm; nil if a single key press is enough.
     package var typingReason: String? {
         if case .known(let radius) = lookup, radius.needsTypedName { return "Messages may be lost" }
         return variant.typingReason
@@ -74,6 +78,7 @@ package struct BulkDialog: Sendable {
 
     package var isConfirmedByY: Bool { typingReason == nil }
 
+    /// Whether the side effects are known and, if it is required, the number of changes has been typed.
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
         return typingReason == nil || field.text == "\(mutations.count)"
@@ -87,7 +92,8 @@ package struct BulkDialog: Sendable {
             case .known(let radius): radius.warningPhrases + radius.describe("").map { ($0, .text) }
             case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
-        return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + sideEffects
+        let mainSentences = variant.words(Figures.age(age(at: now)))
+        return mainSentences.map { ($0, .text) } + sideEffects
     }
 
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
@@ -101,13 +107,18 @@ package struct BulkDialog: Sendable {
         return age > BlastRadius.maxAge
     }
 
+    /// The controls that can currently have the focus, in tab order.
     private var focusOrder: [Focus] {
-        (typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm])
-            + (alternative == nil ? [] : [.option])
+        var controls: [Focus] = [.cancel]
+        if typingReason != nil { controls.append(.field) }
+        controls.append(.confirm)
+        if alternative != nil { controls.append(.option) }
+        return controls
     }
 
     /// Moves the focus, toggles "keep a copy" or edits the typed number, and returns what happens to the dialog.
     package mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
+        // The key that opened the dialog may still be repeating, so nothing confirms it during a short delay.
         let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
@@ -136,18 +147,21 @@ package struct BulkDialog: Sendable {
         variant = other
         keepsCopies.toggle()
         ticket = nil
-        lookup = other.firstLookup
+        lookup = other.initialLookup
         field = TextField()
     }
 
     private mutating func moveFocus(by step: Int) {
-        let place = focusOrder.firstIndex(of: focus) ?? 0
-        focus = focusOrder[(place + step + focusOrder.count) % focusOrder.count]
+        let position = focusOrder.firstIndex(of: focus) ?? 0
+        focus = focusOrder[(position + step + focusOrder.count) % focusOrder.count]
     }
 }
 
 extension BulkDialog.Variant {
-    fileprivate var firstLookup: ConfirmDialog.Lookup {
-        SideEffects.areRuledOut(for: mutations.flatMap(\.changes)) ? .known(BlastRadius { _ in [] }) : .pending
+    /// The state in which the lookup starts. Changes that cannot have side effects need no request to the broker.
+    fileprivate var initialLookup: ConfirmDialog.Lookup {
+        guard SideEffects.areRuledOut(for: mutations.flatMap(\.changes)) else { return .pending }
+        let emptyRadius = BlastRadius { _ in [] }
+        return .known(emptyRadius)
     }
 }

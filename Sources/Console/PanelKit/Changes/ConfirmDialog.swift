@@ -43,9 +43,10 @@ package struct ConfirmDialog: Sendable {
     /// Identifies the request that reads the object.
     package var ticket: Ticket
     package private(set) var lookup = Lookup.pending
+    /// Whether a request to read the object again is in flight.
     private(set) var isReadingAgain = false
     /// Whether the user has toggled an option that alters the change, and the object has not been read again since.
-    private var isSwitched = false
+    private var awaitsReadAfterToggle = false
     package private(set) var focus = Focus.cancel
     package private(set) var typedName = TextField()
     /// Why the name must be typed. The requirement stays if the number of messages falls later. It is lifted only if an
@@ -65,10 +66,11 @@ package struct ConfirmDialog: Sendable {
         self.ticket = ticket
     }
 
-    /// The switches that the dialog shows.
+    /// The switches that the dialog shows. Conditions, such as "only if it is empty", appear only once the broker is
+    /// known to support them. The other switches stay visible while the object is read again after a toggle.
     package var options: [Mutation.Option] {
         guard case .known(let radius) = lookup else {
-            return isSwitched ? mutation.options.filter { !$0.isCondition } : []
+            return awaitsReadAfterToggle ? mutation.options.filter { !$0.isCondition } : []
         }
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
@@ -84,11 +86,11 @@ package struct ConfirmDialog: Sendable {
 
     /// The controls that can currently have the focus, in tab order.
     package var focusOrder: [Focus] {
-        var stops: [Focus] = [.cancel]
-        if case .failed = lookup { return stops }
-        if typingReason != nil { stops.append(.name) }
-        stops.append(.confirm)
-        return stops + options.indices.map(Focus.option)
+        var controls: [Focus] = [.cancel]
+        if case .failed = lookup { return controls }
+        if typingReason != nil { controls.append(.name) }
+        controls.append(.confirm)
+        return controls + options.indices.map(Focus.option)
     }
 
     /// Whether `y` confirms. Once the user has begun to type a name, `y` is a letter of that name.
@@ -108,7 +110,8 @@ package struct ConfirmDialog: Sendable {
         if case .known(let radius) = lookup { now - radius.readAt > BlastRadius.maxAge } else { false }
     }
 
-    /// Whether the dialog was opened only to look for side effects, and the first reading has found none.
+    /// Whether the change can be sent without asking: the user has already submitted it in a form, and `result`, the
+    /// first reading of its blast radius, shows nothing to warn about.
     package func isNeedless(after result: Result<BlastRadius, EndpointError>) -> Bool {
         guard followsForm, case .pending = lookup, case .success(let radius) = result else {
             return false
@@ -122,13 +125,14 @@ package struct ConfirmDialog: Sendable {
         switch result {
         case .success(let radius):
             lookup = .known(radius)
-            if isSwitched, case .option = focus { focus = .option(options.count - 1) }
-            isSwitched = false
+            // Keep the focus on the toggled option. It is the last one, and the conditions may now reappear above it.
+            if awaitsReadAfterToggle, case .option = focus { focus = .option(options.count - 1) }
+            awaitsReadAfterToggle = false
             updateTypingReason(for: radius)
         case .failure(let error):
             lookup = .failed(error)
             focus = .cancel
-            isSwitched = false
+            awaitsReadAfterToggle = false
         }
     }
 
@@ -138,7 +142,9 @@ package struct ConfirmDialog: Sendable {
         switch radius.losesManyMessages {
         case _ where radius.needsTypedName: typingReason = .always
         case true?: typingReason = .manyMessages
+        // The broker does not say how many messages would be lost.
         case nil: typingReason = typingReason ?? .unknown
+        // Few messages would be lost. That lifts the requirement only if their number was unknown before.
         case false?: if typingReason == .unknown { typingReason = nil }
         }
         // The user pressed Tab before the object was read: focus the name, which must be typed first.
@@ -149,8 +155,11 @@ package struct ConfirmDialog: Sendable {
     /// Returns whether the object should be read from the broker again. If so, it also records that the request with
     /// `ticket` is in flight, and the caller must send that request.
     package mutating func beginRereadIfDue(at now: Duration, ticket: Ticket) -> Bool {
-        let needsReading =
-            if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
+        let needsReading: Bool
+        switch lookup {
+        case .known(let radius): needsReading = now - radius.readAt > Self.maxRadiusAge
+        case .pending, .failed: needsReading = awaitsReadAfterToggle
+        }
         guard needsReading, !isReadingAgain else { return false }
         isReadingAgain = true
         self.ticket = ticket
@@ -163,6 +172,7 @@ package struct ConfirmDialog: Sendable {
     /// Moves the focus, toggles an option or edits the typed name, and returns what happens to the dialog.
     package mutating func press(_ key: Key, at now: Duration) -> Outcome {
         refusedPaste = false
+        // The key that opened the dialog may still be repeating, so nothing confirms it during a short delay.
         let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
@@ -202,20 +212,20 @@ package struct ConfirmDialog: Sendable {
         lookup = .pending
         typingReason = nil
         typedName = TextField()
+        // The conditions are hidden during the reading, so the toggled option is now the first one.
         focus = .option(0)
-        isSwitched = true
+        awaitsReadAfterToggle = true
         isReadingAgain = false
     }
 
-    /// Refuses a pasted text.
+    /// Refuses pasted text, because the user must type the name to confirm.
     package mutating func paste(_ line: String) { refusedPaste = true }
 
     private mutating func moveFocus(by step: Int) {
-        let stops = focusOrder
-        let place = stops.firstIndex(of: focus) ?? 0
-        focus = stops[(place + step + stops.count) % stops.count]
+        let controls = focusOrder
+        let position = controls.firstIndex(of: focus) ?? 0
+        focus = controls[(position + step + controls.count) % controls.count]
     }
-
 }
 
 /// Identifies a request of the console, so that its answer reaches the dialog that sent it.

@@ -31,6 +31,8 @@ extension Mutation {
         }
     }
 
+    /// Reads the state that ``evidence`` describes. Returns true if it shows the change, false if it does not, and nil
+    /// if it is inconclusive, as it is while a queue is down.
     private func readEvidence(at endpoint: any Inspecting) async throws(EndpointError) -> Bool? {
         switch evidence {
         case nil: return nil
@@ -42,12 +44,15 @@ extension Mutation {
         case .emptyQueue(let id):
             // A queue with messages is inconclusive, because they may have arrived after the purge.
             let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-            return !queue.isDown && queue.messagesReady == 0 ? true : nil
+            let isKnownEmpty = !queue.isDown && queue.messagesReady == 0
+            return isKnownEmpty ? true : nil
         case .member(let id, let node, let exists):
             let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-            return queue.isDown ? nil : queue.members.map { $0.contains(node) == exists }
+            guard !queue.isDown, let members = queue.members else { return nil }
+            return members.contains(node) == exists
         case .exchange(let id, let exists):
-            return try await endpoint.everyExchange(vhost: id.vhost).contains { $0.id == id } == exists
+            let isFound = try await endpoint.everyExchange(vhost: id.vhost).contains { $0.id == id }
+            return isFound == exists
         case .binding(let binding):
             return try await endpoint.bindings(binding.destinationScope).contains {
                 $0.source.exact == binding.source.exact && $0.routingKey.exact == binding.routingKey.exact

@@ -8,16 +8,19 @@ import WarrenMonitor
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 
 extension Mutation {
-    /// Creates the change that removes one setting. Its confirmation dialog shows the result of `read`.
+    /// Creates the change that removes one setting. Its confirmation dialog shows the result of `read`. `noun` is the
+    /// kind of setting, such as "user", and `title` is its display name if that differs from its name.
     package static func clear(
         _ noun: String, _ id: Setting.ID, title: String? = nil,
         read: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
     ) -> Mutation {
         let (verb, inProgress) = id.kind == .user ? ("delete", "Deleting") : ("clear", "Clearing")
+        // The ID of a topic permission has the name of its exchange as its detail.
+        let logged: [String: JSONValue] = id.detail.map { ["exchange": .string($0)] } ?? [:]
         return Mutation(
             words: Words(verb: verb, inProgress: inProgress, noun: noun, title: title ?? id.name),
             target: ObjectID(vhost: id.vhost, name: id.name), changes: [.clear(id)],
-            logged: id.detail.map { ["exchange": .string($0)] } ?? [:],
+            logged: logged,
             readBlastRadius: { endpoint, _ throws(EndpointError) in try await read(endpoint) },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.clear([id])
@@ -29,7 +32,6 @@ extension Mutation {
 extension PanelContext {
     /// The user that the console is logged in as; nil for the broker in this process.
     package var login: String? { monitor.capabilities?.user?.name }
-
 }
 
 /// The changes that the user has made in a form to the limits of a user or a vhost.
@@ -38,7 +40,8 @@ package struct LimitChanges: Hashable, Sendable {
     package private(set) var changed: [LimitInfo] = []
     package private(set) var removed: [LimitInfo] = []
 
-    /// A field for each limit, labelled with its name. A negative value means no limit.
+    /// A form field for each of the limits in `names`, filled with its current value from `known`. The field is empty
+    /// if the value is missing or negative, which both mean no limit.
     package static func fields(_ names: [String], _ known: [String: Int]) -> [Form.Field] {
         names.map { name in
             let limitText = known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? ""
@@ -46,7 +49,10 @@ package struct LimitChanges: Hashable, Sendable {
         }
     }
 
-    /// Compares the form's limit fields, listed in `names`, with the current limits in `known`.
+    /// Compares the form's limit fields, listed in `names`, with the current limits in `known`. `owner` is the name of
+    /// the user or vhost. An empty field removes its limit.
+    ///
+    /// - Throws: If a field contains anything but a whole number in the valid range.
     package init(_ fields: [Form.Field], _ names: [String], of owner: String, known: [String: Int]) throws(Form.Problem)
     {
         for name in names {
@@ -65,15 +71,20 @@ package struct LimitChanges: Hashable, Sendable {
         }
     }
 
+    /// The changes to make on the broker. `setting` turns a limit into a user limit or a vhost limit.
     package func changes(as setting: (LimitInfo) -> Setting) -> [Change] {
         changed.map { .set(setting($0)) } + removed.map { .clear(setting($0).id) }
     }
 
     /// The new values for the action log, with null for a limit that is removed.
     package var logged: [String: JSONValue] {
-        Dictionary(changed.map { ($0.name, .integer($0.value)) } + removed.map { ($0.name, .null) }) { $1 }
+        var values: [String: JSONValue] = [:]
+        for limit in changed { values[limit.name] = .integer(limit.value) }
+        for limit in removed { values[limit.name] = JSONValue.null }
+        return values
     }
 
+    /// Sets the changed limits and clears the removed ones. `setting` turns a limit into a user limit or a vhost limit.
     package func send(to endpoint: any Configuring, as setting: (LimitInfo) -> Setting) async throws(EndpointError) {
         try await endpoint.set(changed.map(setting))
         try await endpoint.clear(removed.map { setting($0).id })
@@ -81,31 +92,36 @@ package struct LimitChanges: Hashable, Sendable {
 }
 
 extension Column {
-    /// The column of a limit; `∞` for none.
+    /// A column that shows a limit. A missing or negative value means no limit, and is shown as a dim `∞`.
     package static func limit(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     )
         -> Self
     {
-        let limit: Read<Int?> = { read($0).flatMap { $0 < 0 ? nil : $0 } }
+        let limit: Read<Int?> = { item in
+            guard let value = read(item), value >= 0 else { return nil }
+            return value
+        }
         return count(title, width, priority, meaning, limit).written { limit($0).map(Figures.count) ?? "∞" }
             .styled(.dim) { limit($0) == nil }
     }
 }
 
 extension ObjectDetail {
+    /// Adds a line for each of the limits in `names`. A missing or negative value is shown as "no limit".
     package mutating func add(limits: [String: Int], named names: [String]) {
         for name in names { add(name, limits[name].flatMap { $0 < 0 ? nil : $0.grouped } ?? "no limit") }
     }
 }
 
 extension Form {
-    /// Reads tags with spaces or commas between them.
+    /// Splits a text into tags at spaces and commas, and drops duplicates.
     package static func tags(_ text: String) -> [String] {
         text.split { $0 == " " || $0 == "," }.uniqued().map(String.init)
     }
 
-    /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.
+    /// Checks the name of a new user, vhost or parameter. A name in `taken` is rejected, because saving would silently
+    /// replace the existing object.
     package static func check(newName name: String, field: FieldKey, of noun: String, taken: [String]) throws(Problem) {
         if name.isEmpty { throw Problem(field, "a \(noun) needs a name") }
         try checkLength(ofName: name, field: field)

@@ -30,7 +30,7 @@ package struct Mutation: Sendable {
     package var hasPreview: Bool
     /// The options that the user can toggle in the confirmation dialog.
     package var options: [Option]
-    /// What the monitor must poll while the user confirms.
+    /// The broker data that the monitor must poll while the confirmation is open.
     package var resources: Set<Resource>
     /// The last check before sending, because the broker may have changed under an open dialog. Returns the text of the
     /// status message if the change is refused.
@@ -159,7 +159,8 @@ package struct Mutation: Sendable {
         }
     }
 
-    /// The change to send once the user has confirmed `radius`. It includes the undo from `radius`.
+    /// The change to send once the user has confirmed `radius`. It includes the undo from `radius`. If the user has
+    /// also agreed to give up a safeguard, it runs ``performAtOwnRisk`` instead of ``perform``.
     package func confirmed(after radius: BlastRadius) -> Mutation {
         var mutation = self
         mutation.undo = radius.undo
@@ -167,7 +168,8 @@ package struct Mutation: Sendable {
         return mutation
     }
 
-    /// Reads everything that a confirmation shows.
+    /// Reads everything that a confirmation shows: the blast radius, with the side effects on other objects. The user
+    /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
     package func readConsequences(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
             let effects = try await SideEffects.read(changes, at: endpoint)
@@ -231,7 +233,8 @@ package struct Undo: Sendable {
     /// needed, because that copy holds different messages.
     package func supersedes(_ other: Undo) -> Bool {
         guard other.target == target else { return false }
-        return other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
+        // The steps that restore messages from a safety copy are the ones that run as jobs.
+        return other.steps.allSatisfy { step in step.job == nil || steps.contains(step) }
     }
 }
 

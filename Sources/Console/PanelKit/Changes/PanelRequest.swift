@@ -29,6 +29,8 @@ package final class Workers: Sendable {
 
     private let contents = Mutex<(all: [any Worker], isClosed: Bool)>(([], false))
 
+    /// Returns the worker of the given type, and creates it if there is none yet. A worker that is created after
+    /// ``close()`` is closed at once.
     package func worker<Kind: Worker>(_: Kind.Type, _ context: BrokerServices) -> Kind {
         contents.withLock { contents in
             if let existingWorker = contents.all.lazy.compactMap({ $0 as? Kind }).first { return existingWorker }
@@ -39,9 +41,12 @@ package final class Workers: Sendable {
         }
     }
 
-    package var isBusy: Bool { contents.withLock { $0.all }.contains { $0.isBusy } }
+    private var allWorkers: [any Worker] { contents.withLock { $0.all } }
 
-    package func refresh() { for worker in contents.withLock({ $0.all }) { worker.refresh() } }
+    /// Whether any worker still has to clean up on the broker.
+    package var isBusy: Bool { allWorkers.contains { $0.isBusy } }
+
+    package func refresh() { for worker in allWorkers { worker.refresh() } }
 
     package func close() {
         contents.withLock { contents in

@@ -11,6 +11,7 @@ package struct ChoiceMenu: PanelDialog {
     /// The lines of the menu. If a line's mark is the name of a key, pressing that key selects the line.
     package let choices: [(mark: String, text: String)]
     package var cursor: Int
+    /// Returns the effects of choosing the line at index `place`.
     package let choose: @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]
 
     package init(
@@ -27,14 +28,16 @@ package struct ChoiceMenu: PanelDialog {
 
     package var hints: [KeyHint] { [("↑↓", "choose"), ("enter", verb), ("esc", "cancel")] }
 
+    /// Closes the menu, chooses a line with Enter or with the line's own key, or moves the cursor.
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }
         let chosenIndex = key == .enter ? cursor : choices.firstIndex { $0.mark == key.shortName }
         if let chosenIndex { return [.dialog(nil)] + choose(chosenIndex, state) }
-        var next = self
-        let movementKey = key == self.key ? .down : key
-        next.cursor = movementKey.move(cursor, inMenuOf: choices.count) ?? cursor
-        return [.dialog(next)]
+        var updatedMenu = self
+        let isOpeningKey = key == self.key
+        let movementKey: Key = isOpeningKey ? .down : key
+        updatedMenu.cursor = movementKey.move(cursor, inMenuOf: choices.count) ?? cursor
+        return [.dialog(updatedMenu)]
     }
 
     package func draw(_ state: any PanelContext, _ canvas: inout Canvas) {

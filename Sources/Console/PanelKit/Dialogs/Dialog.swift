@@ -16,7 +16,7 @@ package protocol Dialog: Sendable {
     /// Whether it is a question that `y` confirms.
     var isConfirmedByY: Bool { get }
 
-    /// Takes one line of a pasted text.
+    /// Called with one line of a text that the user has pasted.
     mutating func paste(_ line: String)
 }
 

@@ -42,7 +42,7 @@ extension Form {
         throws(Problem) -> JSONValue
     {
         let kind = known.kinds[name]
-        guard let value = value(valueText, isText: kind?.isText == true) else {
+        guard let value = parsedValue(valueText, isText: kind?.isText == true) else {
             throw Problem(field, "\(name): \(valueText) is not valid JSON")
         }
         if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }
@@ -64,24 +64,26 @@ extension Form {
     /// Formats arguments as `name=value` pairs, sorted by name. ``arguments(_:field:known:)`` parses this format.
     package static func text(of arguments: [String: JSONValue]) -> String {
         arguments.sorted { $0.key < $1.key }.map { name, value in
-            // Leave out the quotes only if the text would be parsed back as the same string.
-            if case .string(let text) = value, Field.holds(text), !text.isEmpty, !text.contains(" "),
-                self.value(text, isText: false) == value
-            {
-                return "\(name)=\(text)"
-            }
+            if case .string(let text) = value, needsNoQuotes(text) { return "\(name)=\(text)" }
             return "\(name)=\(value.json)"
         }.joined(separator: " ")
     }
 
-    private static func isJSON(_ text: some StringProtocol) -> Bool {
+    /// Whether `text`, written into a field without quotes, would be parsed back as the same string.
+    private static func needsNoQuotes(_ text: String) -> Bool {
+        guard Field.holds(text), !text.isEmpty, !text.contains(" ") else { return false }
+        return parsedValue(text, isText: false) == JSONValue.string(text)
+    }
+
+    /// Whether a text begins like a JSON string, array or object.
+    private static func beginsLikeJSON(_ text: some StringProtocol) -> Bool {
         guard let first = text.first else { return false }
         return "\"[{".contains(first)
     }
 
     /// The text up to the first space that is not inside of a JSON value.
     private static func firstValue(of text: Substring) -> Substring {
-        guard isJSON(text) else { return text.prefix { $0 != " " } }
+        guard beginsLikeJSON(text) else { return text.prefix { $0 != " " } }
         var depth = 0
         var isQuoted = false
         var isEscaped = false
@@ -100,9 +102,10 @@ extension Form {
         }
     }
 
-    /// Parses a typed value; nil if the text begins like JSON but is not valid JSON.
-    private static func value(_ text: String, isText: Bool) -> JSONValue? {
-        if isJSON(text) { return try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8)) }
+    /// Parses a value that the user has typed; nil if it begins like JSON but is not valid JSON. With `isText`, a
+    /// number, `true` or `false` stays a string.
+    private static func parsedValue(_ text: String, isText: Bool) -> JSONValue? {
+        if beginsLikeJSON(text) { return try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8)) }
         if isText { return .string(text) }
         return Int(text).map(JSONValue.integer) ?? Bool(text).map(JSONValue.bool) ?? .string(text)
     }

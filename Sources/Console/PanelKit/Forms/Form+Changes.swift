@@ -14,7 +14,7 @@ package enum FormSequel: Sendable {
 }
 
 extension Form {
-    /// A form that sends a change.
+    /// A form that sends a change. `make` validates the fields, and builds the change from them.
     package init(
         _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
         make: @escaping @Sendable ([Field]) throws(Problem) -> Mutation
@@ -51,7 +51,8 @@ extension Form {
         throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is \(maxNameBytes)")
     }
 
-    /// Checks the name of a new object.
+    /// Checks that the name of a new object is not empty, too long or reserved. `what` names the kind of object in the
+    /// error message, such as "a queue".
     package static func check(name: String, field: FieldKey, what: String) throws(Problem) {
         if name.isEmpty { throw Problem(field, "\(what) needs a name") }
         try checkLength(ofName: name, field: field)
@@ -69,7 +70,7 @@ extension Form {
         }
     }
 
-    /// Checks a routing key.
+    /// Checks that a routing key is not too long.
     package static func check(key: String, field: FieldKey) throws(Problem) {
         guard key.utf8.count > maxNameBytes else { return }
         throw Problem(field, "\(key.utf8.count) bytes; the limit for a key is \(maxNameBytes)")
@@ -77,7 +78,7 @@ extension Form {
 }
 
 extension Form.Field {
-    /// The vhost of a new object.
+    /// The field for the vhost of a new object. It suggests `name`, and completes the names of the known vhosts.
     package static func vhost(_ name: String) -> Self { suggestion(.vhost, name).completing(.vhosts) }
 }
 
@@ -109,6 +110,7 @@ extension Form.Names {
         }
     }
 
+    /// The names of the objects in `vhost` or, if that is nil, in the vhost that is entered in `fields`.
     private static func names(_ objects: [ObjectID]?, in vhost: String?, _ fields: [Form.Field]) -> [String] {
         let vhost = vhost ?? fields[.vhost].text
         return (objects ?? []).filter { $0.vhost.exact == vhost.exact }.map(\.name)

@@ -7,6 +7,7 @@ extension Form {
     package struct Field: FormField {
         package enum Value: Sendable {
             case text(TextField)
+            /// The choices, and the index of the selected one.
             case choice([String], Int)
             case flag(Bool)
         }
@@ -16,7 +17,7 @@ extension Form {
         /// What to enter, shown while the field is focused.
         package private(set) var hint: String?
         /// Derives the choice from the other fields, until the user makes a choice.
-        private var lead: (@Sendable ([Field]) -> String?)?
+        private var deriveChoice: (@Sendable ([Field]) -> String?)?
         /// The source of the field's completions; nil if it has none.
         package private(set) var names: Names?
         /// Whether the screen shows stars instead of its text.
@@ -24,7 +25,7 @@ extension Form {
         /// Whether the first character typed replaces the text.
         private var isSuggestion = false
         /// The text that the user had typed before a completion replaced it; nil once the user edits the text again.
-        private var stem: String?
+        private var textBeforeCompletion: String?
         /// Earlier entries that ctrl-p recalls, in the order in which it recalls them.
         private var earlier: [String] = []
 
@@ -33,6 +34,7 @@ extension Form {
             self.value = value
         }
 
+        /// An empty text field, which stands in for a field that the form does not have.
         package init(missing key: FieldKey) { self = .text(key) }
 
         package static func text(_ key: FieldKey, _ text: String = "") -> Field {
@@ -50,13 +52,13 @@ extension Form {
         package static func lines(_ key: FieldKey, earlier: [String]) -> Field {
             var field = Field(key, .text(TextField(maximumLength: maxText, takesLines: true)))
             field.earlier = earlier
-            return field.hint(
-                "^n starts a new line; pasted lines are kept." + (earlier.isEmpty ? "" : " ^p recalls an earlier one."))
+            let recallHint = earlier.isEmpty ? "" : " ^p recalls an earlier one."
+            return field.hint("^n starts a new line; pasted lines are kept." + recallHint)
         }
 
         package var takesLines: Bool { if case .text(let field) = value { field.takesLines } else { false } }
 
-        /// Moves the cursor to another line of the text; false if there is none.
+        /// Moves the cursor one line up or down, for the up or down key. Returns false if there is no such line.
         mutating func moveLine(_ key: Key) -> Bool {
             guard case .text(var field) = value, field.handle(key) else { return false }
             value = .text(field)
@@ -70,6 +72,7 @@ extension Form {
             return field
         }
 
+        /// A choice among texts. It starts at `chosen`, or at the first choice if `chosen` is not among them.
         package static func choice(_ key: FieldKey, _ choices: [String], _ chosen: String? = nil) -> Field {
             Field(key, .choice(choices, chosen.flatMap(choices.firstIndex) ?? 0))
         }
@@ -91,21 +94,23 @@ extension Form {
         }
 
         /// The same choice field, whose value is derived from the other fields until the user changes it.
-        package func following(_ lead: @escaping @Sendable ([Field]) -> String?) -> Field {
+        package func following(_ deriveChoice: @escaping @Sendable ([Field]) -> String?) -> Field {
             var field = self
-            field.lead = lead
+            field.deriveChoice = deriveChoice
             return field
         }
 
         /// Selects the choice that is derived from the other fields, unless the user has already chosen one.
         package mutating func follow(_ fields: [Field]) {
-            guard let lead, case .choice(let choices, _) = value else { return }
-            value = .choice(choices, lead(fields).flatMap(choices.firstIndex) ?? 0)
+            guard let deriveChoice, case .choice(let choices, _) = value else { return }
+            value = .choice(choices, deriveChoice(fields).flatMap(choices.firstIndex) ?? 0)
         }
 
-        /// The line under the form while the field is focused.
+        /// The line under the form while the field is focused: a note about the typed text if there is one, else the
+        /// hint.
         package var note: String? { names?.note(text) ?? hint }
 
+        /// The same field, offering `names` as completions.
         package func completing(_ names: Names) -> Field {
             var field = self
             field.names = names
@@ -129,7 +134,8 @@ extension Form {
 
         package var label: String { key.label }
 
-        /// The case that is chosen; nil if the form lacks the field.
+        /// The selected choice as a case of the enum; nil if the text is none of its raw values, as for a missing
+        /// field.
         package func chosen<Option: RawRepresentable<String>>(_: Option.Type) -> Option? { Option(rawValue: text) }
 
         package var isOn: Bool { if case .flag(true) = value { true } else { false } }
@@ -149,16 +155,18 @@ extension Form {
                     case .right, " ": 1
                     default: 0
                     }
-                if step != 0 { lead = nil }
+                // Once the user has made a choice, it no longer follows the other fields.
+                if step != 0 { deriveChoice = nil }
                 value = .choice(choices, (index + step + choices.count) % choices.count)
             case .flag(let isOn):
                 if key == " " || key == .left || key == .right { value = .flag(!isOn) }
             }
         }
 
+        /// Replaces the text with the next of the earlier entries, of which there must be at least one.
         private mutating func recallEarlierText() {
             // Keep the typed text in the cycle, so that the user can return to it.
-            earlier += text.isEmpty ? [] : [text]
+            if !text.isEmpty { earlier.append(text) }
             value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
         }
 
@@ -170,20 +178,23 @@ extension Form {
             storeEdit(field)
         }
 
+        /// Stores a text that the user has edited. It is then neither a suggestion nor a completion.
         private mutating func storeEdit(_ field: TextField) {
             value = .text(field)
             isSuggestion = false
-            stem = nil
+            textBeforeCompletion = nil
         }
 
         // MARK: Completion
 
         /// The typed text, split into the part that completion leaves unchanged and the partial name to complete.
         private var typed: (kept: String, beginning: String) {
-            let text = stem ?? text
-            guard names?.areWords == true else { return ("", isSuggestion ? "" : text) }
-            let word = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
-            return (String(text.dropLast(word.count)), String(word))
+            let text = textBeforeCompletion ?? text
+            let holdsSeveralNames = names?.areWords == true
+            // The user has not typed a suggested text, so it does not narrow down the completions.
+            guard holdsSeveralNames else { return (kept: "", beginning: isSuggestion ? "" : text) }
+            let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
+            return (kept: String(text.dropLast(lastWord.count)), beginning: String(lastWord))
         }
 
         /// The names that contain what was typed; those that begin with it come first, and short ones before long ones.
@@ -195,7 +206,8 @@ extension Form {
             var seenNames: Set<[UInt8]> = []
             let matchingNames = names.candidates(beginning, fields, monitor).filter { name in
                 let matches = beginning.isEmpty || name.contains(beginning)
-                return matches && !name.isEmpty && Self.holds(name) && seenNames.insert(Array(name.utf8)).inserted
+                guard matches, !name.isEmpty, Self.holds(name) else { return false }
+                return seenNames.insert(Array(name.utf8)).inserted
             }
             // If nothing was typed, the order is alphabetical.
             func sortKey(_ name: String) -> (Int, String) { (beginning.isEmpty ? 0 : name.count, name) }
@@ -206,9 +218,10 @@ extension Form {
         /// Inserts the first completion or, if the field already shows one of them, the next one.
         package mutating func complete(_ completions: [String]) {
             let texts = completions.map { typed.kept + $0 }
-            let next = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
-            stem = stem ?? (isSuggestion ? "" : text)
-            value = .text(TextField(text: texts[next], maximumLength: Self.maxText))
+            let nextIndex = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
+            // Remember what the user typed, so that the next key press offers the same completions.
+            if textBeforeCompletion == nil { textBeforeCompletion = isSuggestion ? "" : text }
+            value = .text(TextField(text: texts[nextIndex], maximumLength: Self.maxText))
         }
     }
 

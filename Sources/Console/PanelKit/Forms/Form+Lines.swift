@@ -26,9 +26,11 @@ extension Form {
     package func lines(_ monitor: MonitorState, width: Int) -> [DialogLine] {
         var lines: [DialogLine] = []
         if let text = refusal?.capitalizedFirst ?? warning {
-            lines = TextWidth.wrap(text, width).map { .text($0, refusal == nil ? .warning : .critical) } + [.empty]
+            let role: ThemeRole = refusal == nil ? .warning : .critical
+            lines = TextWidth.wrap(text, width).map { .text($0, role) } + [.empty]
         }
-        let labelWidth = max(DialogLine.labelWidth, (fields.map { TextWidth.of($0.label) }.max() ?? 0) + 1)
+        let widestLabel = fields.map { TextWidth.of($0.label) }.max() ?? 0
+        let labelWidth = max(DialogLine.labelWidth, widestLabel + 1)
         lines += fields.enumerated().flatMap { index, field in
             self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
         }
@@ -73,8 +75,11 @@ extension Form {
             lines = TextWidth.wrap(hint, width).map { .text($0, .dim) }
         }
         let completions = completions(monitor)
-        if !completions.isEmpty, completions != [focused?.text] {
-            lines.append(.text(TextWidth.cutEnd("→ " + completions.prefix(width).joined(separator: "  "), width), .key))
+        let isAlreadyComplete = completions == [focused?.text]
+        if !completions.isEmpty, !isAlreadyComplete {
+            // There may be thousands of completions, and no more than `width` of them can be visible.
+            let completionLine = "→ " + completions.prefix(width).joined(separator: "  ")
+            lines.append(.text(TextWidth.cutEnd(completionLine, width), .key))
         }
         // Pad to the height of the tallest notes of any field, so that the dialog keeps its size when the focus moves.
         let paddingCount = max(0, tallestNotesHeight(width: width) - lines.count)

@@ -21,6 +21,7 @@ package struct Form: Sendable {
     package let title: String
     /// A warning about the change; nil if there is none.
     package let warning: String?
+    /// The label of the submit button.
     package let verb: String
     package var fields: [Field]
     /// Whether the action that the form starts connects over AMQP. If so, the form shows the AMQP address.
@@ -102,7 +103,8 @@ package struct Form: Sendable {
     /// Handles a key press. Enter does not submit the form until it has been open for `Duration.confirmDelay`.
     package mutating func press(_ key: Key, _ monitor: MonitorState, at now: Duration) -> Outcome {
         // In a text with several lines, the arrows move between those lines before they leave the field.
-        if key == .up || key == .down, focused != nil, fields[focus].moveLine(key) { return .stays }
+        let isVerticalArrow = key == .up || key == .down
+        if isVerticalArrow, focused != nil, fields[focus].moveLine(key) { return .stays }
         let controlCount = submit + 1
         switch key {
         case .escape, .control("c"): return .cancelled
@@ -126,11 +128,14 @@ package struct Form: Sendable {
         for index in fields.indices { fields[index].follow(currentFields) }
     }
 
+    /// Cancels the form if Cancel is focused, and otherwise submits it. If a field is invalid, the form stays open and
+    /// that field gets the focus.
     private mutating func pressEnter(at now: Duration) -> Outcome {
         if focus == cancel { return .cancelled }
         wasTried = true
         do throws(Problem) {
             let sequel = try make(fields)
+            // The key that opened the form may still be repeating.
             guard now - openedAt >= .confirmDelay else { return .stays }
             return .done(sequel)
         } catch {

@@ -65,12 +65,12 @@ package struct KnownSettings: Sendable {
         kinds: Dictionary(uniqueKeysWithValues: common.map { ("x-" + $0.key, $0.value) }).merging([
             "x-max-priority": .number(atLeast: 0), "x-single-active-consumer": .flag,
             "x-quorum-initial-group-size": .number(atLeast: 1),
-        ]) { $1 })
+        ]) { _, added in added })
 
     package static let policyKeys = KnownSettings(
         kinds: common.merging([
             "alternate-exchange": .exchange, "federation-upstream": .text, "federation-upstream-set": .text,
-        ]) { $1 })
+        ]) { _, added in added })
 
     package static let exchangeArguments = KnownSettings(kinds: ["alternate-exchange": .exchange])
 
@@ -82,8 +82,9 @@ package struct KnownSettings: Sendable {
     /// by a typo. This check matters because brokers silently ignore an argument that they do not know.
     func suggestion(for name: String, value: JSONValue) -> String? {
         let normalizedName = name.lowercased().replacing("_", with: "-")
-        // A binding's other arguments are header names, so "match" and "x-batch" are not typos.
+        // Only bindings know `x-match`. Their other arguments are header names, so "match" and "x-batch" are not typos.
         if let matchKind = kinds["x-match"] {
+            // Only a name with the prefix "x-" and a value such as "all" is taken for a misspelt `x-match`.
             let looksLikeMatchArgument = normalizedName.hasPrefix("x-") && matchKind.refusal(of: value) == nil
             return looksLikeMatchArgument ? Spelling.nearest(to: normalizedName, among: kinds.keys) : nil
         }
@@ -113,6 +114,7 @@ package struct KnownSettings: Sendable {
                 case .exchange: exchanges.candidates("", fields, monitor).filter { !$0.isEmpty }
                 default: []
                 }
+            // A value with a space must be quoted, because spaces separate the pairs.
             return values.map { $0.contains(" ") ? Form.text(of: [name: .string($0)]) : "\(name)=\($0)" }
         }
     }

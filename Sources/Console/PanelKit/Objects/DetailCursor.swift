@@ -11,7 +11,7 @@ package struct DetailCursor: Sendable {
     /// Creates a cursor on `line`, which should be the first line that can have a link.
     package init(line: Int = 0) { self.line = line }
 
-    /// The link of the selected line.
+    /// The link that actions apply to: the one that the user has chosen, or else that of the line under the cursor.
     package func target(in lines: [ObjectDetail.Line]) -> ObjectDetail.Link? {
         link ?? (lines.indices.contains(line) ? lines[line].link : nil)
     }
@@ -33,20 +33,24 @@ package struct DetailCursor: Sendable {
         select(line: targetLine, in: lines, height: height)
     }
 
-    /// Moves to the next or the previous section, wrapping around at the ends.
+    /// Selects the first line of the next section (`step` is 1) or the previous one (-1), wrapping around at the ends.
     package mutating func moveToSection(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
-        let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
-        guard !heads.isEmpty else { return }
+        let headingLines = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
+        guard !headingLines.isEmpty else { return }
         // The current section is the one with the last heading at or above the selected line.
-        let currentSection = heads.lastIndex { $0 <= line }
-        let nextSection =
-            currentSection.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
-        let headingLine = heads[nextSection]
+        let nextSection: Int
+        if let currentSection = headingLines.lastIndex(where: { $0 <= line }) {
+            nextSection = (currentSection + step + headingLines.count) % headingLines.count
+        } else {
+            nextSection = step > 0 ? 0 : headingLines.count - 1
+        }
+        let headingLine = headingLines[nextSection]
         select(line: min(headingLine + 1, lines.count - 1), in: lines, height: height)
         // Scroll the section to the top of the screen, if enough lines follow it.
         top = min(headingLine, max(0, lines.count - height))
     }
 
+    /// Selects the existing line that is nearest to `wanted`, remembers its link, and scrolls it into view.
     private mutating func select(line wanted: Int, in lines: [ObjectDetail.Line], height: Int) {
         line = max(0, min(wanted, lines.count - 1))
         link = lines.indices.contains(line) ? lines[line].link : nil

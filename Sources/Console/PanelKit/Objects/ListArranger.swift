@@ -40,10 +40,11 @@ package protocol ListArranger: Sendable {
     /// The order that the user has chosen for the open list. The rows may still have the previous one.
     func wantedOrder(_ state: any PanelContext) -> ListOrder?
 
-    /// These three return the page to request for a new order, for a new filter, and for the next or the previous page.
-    /// They return nil if no request is needed or there is no such page.
+    /// The page to request after the user has chosen a new order; nil if no request is needed.
     func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest?
+    /// The page to request after the user has changed the filter; nil if no request is needed.
     func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest?
+    /// The request for the next page if `step` is positive, or else the previous one; nil if there is no such page.
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest?
 
     /// Sorts newly loaded rows by `order`. If the rows arrive already sorted, sets `order` to match them instead.
@@ -84,7 +85,7 @@ package struct LocalArranger: ListArranger {
     package init() {}
 
     package func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
-        columns.enumerated().map { SortKey(id: $0.element.id, title: $0.element.wholeTitle, column: $0.offset) }
+        columns.enumerated().map { index, column in SortKey(id: column.id, title: column.wholeTitle, column: index) }
     }
 
     package func wantedOrder(_ state: any PanelContext) -> ListOrder? { state.list.order }

@@ -22,7 +22,7 @@ package final class Listing: Sendable {
     package let words: @Sendable (any PanelContext) -> RowDescription?
     /// The rows of the loaded objects.
     package let rows: @Sendable (any PanelContext) -> [ObjectRow]
-    /// The rows that pass a filter, and the error in the filter. A filter with an error hides no row.
+    /// Returns the rows that pass a filter. If the filter is invalid, returns all rows and the error.
     let passing: @Sendable ([ObjectRow], _ filter: String) -> (rows: [ObjectRow], error: String?)
     package let filterHelp: [(form: String, meaning: String)]
     /// How much of the list is loaded; nil if nothing is.
@@ -52,6 +52,9 @@ package final class Listing: Sendable {
     /// Brings a row up to date just before it is drawn, if its cells depend on the time or on other rows.
     package let refresh: @Sendable (inout ObjectRow, any PanelContext) -> Void
 
+    /// Creates a listing of objects of type `Item`. `items` reads them from the monitor, `ref` identifies one, and
+    /// `rows` turns them into rows of type `Shown`, which is what the columns read. The other parameters set the
+    /// properties of the same names.
     package init<Item: Sendable & Encodable, Shown: Sendable>(
         _ columns: [Column<Shown>], firstOrder: ListOrder = ListOrder(key: 0),
         drawTable: DrawTable? = nil, arranger: any ListArranger = LocalArranger(),
@@ -70,8 +73,10 @@ package final class Listing: Sendable {
     ) {
         self.firstOrder = firstOrder
         self.drawTable = drawTable
-        let hasVhosts = columns.contains { $0.field?.name == "vhost" && !$0.isShown }
-        let columns = columns.map(\.erased) + (hasVhosts ? [.vhost] : [])
+        // A list that has the vhost only as a filter field gets the standard vhost column.
+        let needsVhostColumn = columns.contains { $0.field?.name == "vhost" && !$0.isShown }
+        let columns = columns.map(\.erased) + (needsVhostColumn ? [.vhost] : [])
+        // The filter below also uses the columns that are not shown.
         self.columns = columns.filter(\.isShown)
         self.arranger = arranger
         sortKeys = arranger.sortKeys(self.columns)
@@ -85,8 +90,8 @@ package final class Listing: Sendable {
         self.rows = { state in
             // Add each object's problems to its description. Queue rows have no description yet and are left alone,
             // because only the selected queue is described.
-            rows(items(state).value?.items ?? [], state).map {
-                ($0.words.isEmpty ? $0 : $0.explained(by: state.problems[$0.ref])).erased
+            rows(items(state).value?.items ?? [], state).map { row in
+                row.words.isEmpty ? row.erased : row.explained(by: state.problems[row.ref]).erased
             }
         }
         passing = { all, text in
@@ -101,7 +106,7 @@ package final class Listing: Sendable {
         freshness = { Freshness(items($0)) }
         refusal = { items($0).refusal }
         write = { state, name, document in document.add(name, page: items(state).value) }
-        self.objects = objects ?? { (items($0).value?.items ?? []).map(ref) }
+        self.objects = objects ?? { state in (items(state).value?.items ?? []).map(ref) }
         self.unlisted = unlisted
         self.totals = totals
         self.export = export
@@ -152,5 +157,8 @@ extension MonitorState {
 
 extension Sample {
     /// The text that a box shows until this list has arrived; nil once it has.
-    package var placeholderText: String? { value == nil ? error?.message ?? "Loading …" : nil }
+    package var placeholderText: String? {
+        guard value == nil else { return nil }
+        return error?.message ?? "Loading …"
+    }
 }

@@ -16,35 +16,39 @@ extension MonitorState {
         case .nothing: return nil
         case .otherUsers: return ownerOfTotals.map { "only for user \($0)" }
         case .otherVhosts:
-            guard wantedQueues.vhost == nil, let vhosts = vhosts.value else { return nil }
-            let closedVhosts = vhosts.filter(\.isClosed).map(\.name)
-            guard let first = closedVhosts.first else {
+            let listsAllVhosts = wantedQueues.vhost == nil
+            guard listsAllVhosts, let vhosts = vhosts.value else { return nil }
+            let forbiddenVhosts = vhosts.filter(\.isClosed).map(\.name)
+            guard let first = forbiddenVhosts.first else {
+                if vhosts.isEmpty { return "no permission in any vhost" }
                 // Without the tag 'monitoring' the broker does not name the other vhosts.
-                return vhosts.isEmpty
-                    ? "no permission in any vhost" : ownerOfTotals.map { "only the vhosts of user \($0)" }
+                return ownerOfTotals.map { "only the vhosts of user \($0)" }
             }
             return "no permission in vhost \(first)"
-                + (closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more")
+                + (forbiddenVhosts.count == 1 ? "" : " and \(forbiddenVhosts.count - 1) more")
         }
     }
 
-    /// The text of an empty list.
+    /// The text of an empty list. It names any reason why there may be objects that are not listed: the broker's
+    /// statistics are disabled, or the user lacks a tag or a permission.
     package func emptyText(_ panel: PanelID) -> String {
-        let things = panel.plural
-        if areStatisticsOff, panel.hides == .otherUsers {
+        let plural = panel.plural
+        let listsClients = panel.hides == .otherUsers
+        if areStatisticsOff, listsClients {
             let count = panel == .connections ? overview.value?.objectTotals.connections : nil
             let total = count.map { " It reports \($0.grouped) in total." } ?? ""
-            if count != 0 { return "The broker lists no \(things): its statistics are disabled.\(total)" }
+            // A reported total of 0 means that there really are none.
+            if count != 0 { return "The broker lists no \(plural): its statistics are disabled.\(total)" }
         }
         if let owner = ownerOfTotals {
-            if panel.hides == .otherUsers {
-                return "User \(owner) has no \(things). The 'monitoring' tag is required to see others."
+            if listsClients {
+                return "User \(owner) has no \(plural). The 'monitoring' tag is required to see others."
             }
-            if vhosts.value?.isEmpty == false { return "There are no \(things) in the vhosts of user \(owner)." }
+            if vhosts.value?.isEmpty == false { return "There are no \(plural) in the vhosts of user \(owner)." }
         }
-        if let hidden = hidden(from: panel) { return "No \(things) are visible to this user: \(hidden)." }
+        if let hidden = hidden(from: panel) { return "No \(plural) are visible to this user: \(hidden)." }
         // The user's permissions are known only once the vhosts have arrived.
         if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Loading …" }
-        return "There are no \(things)."
+        return "There are no \(plural)."
     }
 }

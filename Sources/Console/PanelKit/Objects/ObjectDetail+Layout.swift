@@ -8,6 +8,8 @@ extension ObjectDetail {
     private static let maxColumns = 4
     /// Blanks between two columns.
     static let columnGap = 3
+    /// The indent of a table row, and the gap between a label and its value.
+    static let spacing = 2
     private static let minWrapWidth = 10
     private static let maxWrappedLines = 40
     /// The maximum number of rows by which a column may exceed the average column height, so that it can end between
@@ -27,10 +29,10 @@ extension ObjectDetail {
             switch line {
             // A row without a space is a name, and a row with two spaces in succession belongs to a table.
             case .row(let text, let role, nil) where text.contains(" ") && !text.contains("  "):
-                return Self.wrap(text, to: width - 2).map { .row($0, role, nil) }
+                return Self.wrap(text, to: width - Self.spacing).map { .row($0, role, nil) }
             case .figure(let label, let value, let role) where value.contains(" "):
-                return Self.wrap(value, to: width - Self.labelWidth - 2).enumerated()
-                    .map { .figure($0 == 0 ? label : "", $1, role) }
+                let valueLines = Self.wrap(value, to: width - Self.labelWidth - Self.spacing)
+                return valueLines.enumerated().map { index, text in .figure(index == 0 ? label : "", text, role) }
             default: return [line]
             }
         }
@@ -45,7 +47,9 @@ extension ObjectDetail {
     func columnCount(width: Int) -> Int {
         if needsWholeWidth { return 1 }
         let widest = lines.reduce(Self.minColumnWidth) { max($0, $1.width) }
-        return min(Self.maxColumns, max(1, (width + Self.columnGap) / (widest + Self.columnGap)))
+        // The last column needs no gap after it.
+        let fittingCount = (width + Self.columnGap) / (widest + Self.columnGap)
+        return min(Self.maxColumns, max(1, fittingCount))
     }
 
     /// The indices of the lines in each column, making the columns as short as possible. A column ends before a heading
@@ -57,7 +61,7 @@ extension ObjectDetail {
         let lastHeight = min(maxRows, evenShare + Self.maxExtraRows)
         // Try increasing heights until the lines fit in `count` columns that break between sections.
         for height in stride(from: firstHeight, through: lastHeight, by: 1) {
-            let columns = columnsOfParts(height: height)
+            let columns = columnsBreakingAtSections(height: height)
             if columns.count <= count { return columns }
         }
         return Self.columns(of: lines.indices, height: firstHeight, count: count)
@@ -70,12 +74,14 @@ extension ObjectDetail {
     }
 
     /// Splits the lines into columns of at most `height` lines, breaking between sections where possible.
-    private func columnsOfParts(height: Int) -> [Range<Int>] {
+    private func columnsBreakingAtSections(height: Int) -> [Range<Int>] {
         var columns: [Range<Int>] = []
         var start = 0
         while start < lines.count {
             let limit = min(start + height, lines.count)
-            let lastBlankLine = limit == lines.count ? nil : (start + 1...limit).last { lines[$0] == .empty }
+            let isLastColumn = limit == lines.count
+            // A blank line separates two sections. If the column ends there, neither column shows that line.
+            let lastBlankLine = isLastColumn ? nil : (start + 1...limit).last { lines[$0] == .empty }
             columns.append(start..<(lastBlankLine ?? limit))
             start = lastBlankLine.map { $0 + 1 } ?? limit
         }
@@ -89,8 +95,8 @@ extension ObjectDetail.Line {
         switch self {
         case .head(let text): TextWidth.of(text)
         case .figure(let label, let value, _):
-            max(ObjectDetail.labelWidth, TextWidth.of(label)) + 2 + TextWidth.of(value)
-        case .row(let text, _, _): TextWidth.of(text) + 2
+            max(ObjectDetail.labelWidth, TextWidth.of(label)) + ObjectDetail.spacing + TextWidth.of(value)
+        case .row(let text, _, _): TextWidth.of(text) + ObjectDetail.spacing
         case .empty: 0
         }
     }
@@ -99,6 +105,7 @@ extension ObjectDetail.Line {
 extension PanelContext {
     /// The open object as the screen shows it; nil if none is open, or if it is not loaded.
     package var openDetail: ObjectDetail? {
-        list.opened.flatMap { list.type?.detail($0, self) }?.wrapped(to: panelSize.columns - 4)
+        guard let ref = list.opened, let detail = list.type?.detail(ref, self) else { return nil }
+        return detail.wrapped(to: panelSize.columns - ObjectDetailView.borderColumns)
     }
 }

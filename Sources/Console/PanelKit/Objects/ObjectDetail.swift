@@ -35,6 +35,7 @@ package struct ObjectDetail: Sendable {
     /// Whether the lines need the whole width, so that they must not be arranged in several columns side by side.
     package var needsWholeWidth = false
 
+    /// Starts a new section with a heading, after a blank line.
     package mutating func head(_ text: String) {
         if !lines.isEmpty { lines.append(.empty) }
         lines.append(.head(text))
@@ -80,11 +81,12 @@ package struct ObjectDetail: Sendable {
         guard let consumers else { return }
         head("CONSUMERS \(consumers.count)")
         for consumer in consumers {
+            // In AMQP, a prefetch count of 0 means no limit.
             let prefetch = consumer.prefetchCount.map { $0 == 0 ? "∞" : "\($0)" } ?? Figures.notProvided
-            let place = consumer.queue.map { "of \($0.name)" } ?? ""
+            let queueText = consumer.queue.map { "of \($0.name)" } ?? ""
             let acks = consumer.ackRequired == false ? "auto ack" : "acks"
             let link = consumer.queue.map { Link(opens: .queue($0)) }
-            lines.append(.row("\(consumer.consumerTag)  \(place)  prefetch \(prefetch)  \(acks)", .text, link))
+            lines.append(.row("\(consumer.consumerTag)  \(queueText)  prefetch \(prefetch)  \(acks)", .text, link))
         }
     }
 
@@ -98,10 +100,11 @@ package struct ObjectDetail: Sendable {
 }
 
 extension BindingInfo {
-    /// One end of a binding, as seen from the other end.
+    /// One end of a binding: the exchange that messages come from, or the queue or exchange that they go to.
     package enum End { case source, destination }
 
-    /// The text of the binding, as seen from the other end.
+    /// The binding as one line that names the object at `end`, such as "→ queue orders  key eu.#", followed by its
+    /// arguments.
     package func line(to end: End) -> String {
         let arguments = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         let key = routingKey.isEmpty ? "" : "  key \(routingKey)"

@@ -6,10 +6,11 @@ package enum ObjectDetailView {
     /// A box has an upper and a lower border.
     private static let borderRows = 2
     /// A box has a border and a blank column on each side.
-    private static let borderColumns = 4
+    static let borderColumns = 4
     /// The minimum panel height at which rows are reserved for the charts.
     private static let minRowsToReserveCharts = 24
 
+    /// Draws the open object in a box, and uses the rows below it for charts and, on a tall screen, related objects.
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
         let panelArea = Rect(canvas.size)
         let detail = state.openDetail
@@ -21,6 +22,7 @@ package enum ObjectDetailView {
         var charts = state.charts(of: ref)
         var boxArea = panelArea.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
         let hasRowsBeyondCharts = state.isTall && panelArea.rows - boxArea.rows > TimeChart.maxRows
+        // Offer the rows that the charts do not need to the related objects. `fill` then draws the charts too.
         if charts.isEmpty || hasRowsBeyondCharts {
             boxArea = RelatedObjects.fill(panelArea, under: neededRows(detail, in: panelArea.size), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
@@ -55,42 +57,47 @@ package enum ObjectDetailView {
         return ObjectDetail.columns(of: top..<detail.lines.count, height: max(1, area.rows), count: columnCount)
     }
 
-    /// Draws lines of a detail in columns.
+    /// Draws lines of a detail in columns, side by side. Each of `columns` holds the indices of its lines, and
+    /// `selected` is the index of the selected line.
     package static func draw(
         _ detail: ObjectDetail, _ columns: [Range<Int>], selected: Int? = nil, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
     ) {
         let columnStride = (area.columns + ObjectDetail.columnGap) / detail.columnCount(width: area.columns)
-        for (place, indices) in columns.enumerated() {
+        for (columnIndex, indices) in columns.enumerated() {
             for (row, index) in zip(area.row..<area.endRow, indices) {
-                let line = Rect(
-                    column: area.column + place * columnStride, row: row,
+                let lineArea = Rect(
+                    column: area.column + columnIndex * columnStride, row: row,
                     columns: columnStride - ObjectDetail.columnGap, rows: 1)
                 draw(
-                    detail.lines[index], isOld: state.showsOldFigures, isSelected: index == selected, in: line, &canvas)
+                    detail.lines[index], isOld: state.showsOldFigures, isSelected: index == selected, in: lineArea,
+                    &canvas)
             }
         }
     }
 
-    /// Draws one line in its place.
+    /// Draws one line in `area`. `isOld` greys out its value. A selected line is highlighted only if it has a link.
     package static func draw(
         _ line: ObjectDetail.Line, isOld: Bool, isSelected: Bool = false, in area: Rect, _ canvas: inout Canvas
     ) {
         let column = area.column
         let row = area.row
         let width = area.columns
+        let spacing = ObjectDetail.spacing
         switch line {
         case .head(let text): canvas.put(TextWidth.cutEnd(text, width), .header, column: column, row: row)
         case .figure(let label, let value, let role):
             // A long label takes only the room that its value leaves.
-            let labelWidth = max(ObjectDetail.labelWidth, min(TextWidth.of(label), width - 2 - TextWidth.of(value)))
+            let roomBesideValue = width - spacing - TextWidth.of(value)
+            let labelWidth = max(ObjectDetail.labelWidth, min(TextWidth.of(label), roomBesideValue))
             canvas.put(TextWidth.cutEnd(label, labelWidth), .dim, column: column, row: row)
             canvas.put(
-                TextWidth.cutMiddle(value, max(0, width - labelWidth - 2)), isOld ? .stale : role,
-                column: column + labelWidth + 2, row: row)
+                TextWidth.cutMiddle(value, max(0, width - labelWidth - spacing)), isOld ? .stale : role,
+                column: column + labelWidth + spacing, row: row)
         case .row(let text, let role, _):
             canvas.put(
-                TextWidth.cutMiddle(text, max(0, width - 2)), isOld ? .stale : role, column: column + 2, row: row)
+                TextWidth.cutMiddle(text, max(0, width - spacing)), isOld ? .stale : role, column: column + spacing,
+                row: row)
         case .empty: break
         }
         if isSelected, line.link != nil {
@@ -100,7 +107,8 @@ package enum ObjectDetailView {
     }
 
     /// The height of the box with the detail's lines. The charts get the remaining rows. On a tall panel they get at
-    /// least a quarter of the height, and on a short panel only the rows that the lines do not need.
+    /// least a quarter of the height, and on a short panel only the rows that the lines do not need. If that is too
+    /// little for a chart, the box takes the whole panel.
     private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
         guard hasCharts else { return size.rows }
         let maxHeight = size.rows < minRowsToReserveCharts ? size.rows : size.rows - size.rows / 4

@@ -42,11 +42,11 @@ package struct ObjectList: Sendable {
     /// Where a range of marks begins.
     private var markedFrom: ObjectRef?
     /// Whether the user has chosen a row. Until then, the first row is always selected.
-    private var isChosen = false
+    private var hasUserChosenRow = false
     /// An object that the user has just created. It is selected once it is listed, unless the user selects another
     /// first.
     package var pendingSelection: ObjectRef?
-    /// Where to put the selection when another page arrives.
+    /// Which row to select when another page arrives.
     private var landing = Landing.stay
 
     private enum Landing { case stay, first, last }
@@ -69,12 +69,12 @@ package struct ObjectList: Sendable {
 
     // MARK: Updates
 
-    /// Updates the rows from the monitor.
+    /// Rebuilds the rows from the monitor, filters and sorts them, and restores the selection.
     ///
-    /// - Parameter preview: The filter that is being typed, if any.
+    /// - Parameter preview: The filter that is being typed, if any. It applies in place of ``filter``.
     /// - Parameter frozen: Whether to keep the rows and their order and update only their values, as while a dialog is
     ///   open.
-    /// - Parameter hasSameObjects: Whether only the filter has changed.
+    /// - Parameter hasSameObjects: Whether only the filter has changed, so that the loaded rows can be reused.
     package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing else { return }
         if !hasSameObjects { loaded = listing.rows(state) }
@@ -107,6 +107,7 @@ package struct ObjectList: Sendable {
         rows = rows.map { freshRows[$0.ref] ?? $0 }
     }
 
+    /// Sorts the rows. In the default order, rows that ask to come last are then moved to the end.
     private mutating func sortRows(_ listing: Listing, _ monitor: MonitorState) {
         listing.arranger.arrange(&rows, &order, listing, monitor)
         let hasDefaultOrder = order == nil || order == listing.firstOrder
@@ -115,7 +116,7 @@ package struct ObjectList: Sendable {
         }
     }
 
-    /// Removes the rows that need no attention. Urgent rows come first, in every sort order.
+    /// Removes the rows that need no attention. In every sort order, urgent rows come first, led by the critical ones.
     private mutating func keepOnlyProblems() {
         let urgentRows = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
         rows = urgentRows + rows.filter { $0.isProblem && !$0.isUrgent }
@@ -127,10 +128,10 @@ package struct ObjectList: Sendable {
         case .first: cursor = 0
         case .last: cursor = rows.count - 1
         case .stay:
-            if !isChosen {
+            if !hasUserChosenRow {
                 cursor = 0
-            } else if let place = rows.firstIndex(where: { $0.ref == selection }) {
-                cursor = place
+            } else if let row = rows.firstIndex(where: { $0.ref == selection }) {
+                cursor = row
                 return
             }
         }
@@ -147,7 +148,7 @@ package struct ObjectList: Sendable {
     /// Selects the row at an index, or the nearest row.
     package mutating func select(row: Int) {
         guard !rows.isEmpty else { return }
-        isChosen = true
+        hasUserChosenRow = true
         pendingSelection = nil
         cursor = min(max(0, row), rows.count - 1)
         selection = rows[cursor].ref
@@ -164,11 +165,12 @@ package struct ObjectList: Sendable {
 
     /// Keeps the selected object selected when rows move, because the user is working with it.
     package mutating func keepSelection() {
-        isChosen = true
+        hasUserChosenRow = true
         pendingSelection = nil
     }
 
-    /// Selects the first row of the next page, or the last one of the previous page, once it arrives.
+    /// Called when another page is requested. Once it arrives, its first row is selected if `step` is positive, and its
+    /// last row otherwise.
     package mutating func selectEdgeOfNextPage(step: Int) { landing = step > 0 ? .first : .last }
 
     /// The first row to show in a window of `height` rows, so that the selection is visible.
@@ -190,7 +192,8 @@ package struct ObjectList: Sendable {
         detail = DetailCursor(line: paneStarts[0])
     }
 
-    /// Goes to another section of the detail.
+    /// Moves the focus to the next pane of the detail (`step` is 1) or the previous one (-1), wrapping around at the
+    /// ends.
     package mutating func turnPane(_ step: Int) {
         pane = (pane + step + paneStarts.count) % paneStarts.count
         detail = DetailCursor(line: paneStarts[pane])

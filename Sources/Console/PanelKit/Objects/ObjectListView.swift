@@ -5,6 +5,7 @@ package import WarrenTerminal
 
 /// Draws the list of a panel, or the object that is open in it. Touches only the rows on the screen.
 package enum ObjectListView {
+    /// Draws the open object if there is one, and otherwise the list with a preview of the selected row below it.
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         guard let panel = state.list.type else { return }
         if let ref = state.list.opened { return panel.drawDetail(ref, state, &canvas) }
@@ -13,14 +14,14 @@ package enum ObjectListView {
         let list = state.list
         drawBorder(listing, state, in: layout.box, &canvas)
         let drawRows = listing.drawTable ?? drawTable
-        let selectedRow = list.rows.isEmpty || state.isSnapshot ? nil : list.cursor
+        let showsSelection = !list.rows.isEmpty && !state.isSnapshot
+        let selectedRow = showsSelection ? list.cursor : nil
         drawRows(list, state, layout.table, list.top(height: layout.rowCount), selectedRow, &canvas)
         if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
         guard let area = layout.preview, let row = list.selectedRow else { return }
         let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
         let preview = area.rows > Preview.sentenceRows ? panel.preview(row.ref, state) : Preview()
-        preview.draw(
-            row.ref, name, words: endpointProblem(listing, state) ?? listing.words(state), state, in: area, &canvas)
+        preview.draw(row.ref, name, words: explanation(listing, state), state, in: area, &canvas)
     }
 
     // MARK: Border
@@ -30,17 +31,20 @@ package enum ObjectListView {
     {
         let list = state.list
         let scope = listing.scope(state)
-        let title = scope == nil && state.typedFilter == nil ? list.panel.plural : ""
+        // Once the list has loaded, its counts take the place of the plain title. So does a filter that is being typed.
+        let showsPlainTitle = scope == nil && state.typedFilter == nil
+        let title = showsPlainTitle ? list.panel.plural : ""
         TitledBox(title, isFocused: true).drawBorder(in: box, &canvas)
         if let field = state.typedFilter { return drawFilter(field, listing, state, in: box, &canvas) }
         guard let scope else { return }
         drawTitleParts(titleParts(listing, scope, state), inBorderOf: box, &canvas)
         guard !list.totals.isEmpty else { return }
-        let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
+        let totalsOfLoadedRows = scope.isWhole ? list.totals : "this page: " + list.totals
+        let totals = listing.arranger.totals(state) ?? totalsOfLoadedRows
         canvas.putInCorner([totals], .text, of: box)
     }
 
-    /// How many objects are listed, and what restricts or marks them.
+    /// The parts of the list's title: how many objects are listed and marked, and what hides the others.
     private static func titleParts(_ listing: Listing, _ scope: ListScope, _ state: any PanelContext) -> [(
         String, ThemeRole
     )] {
@@ -70,10 +74,15 @@ package enum ObjectListView {
     /// The error from applying a filter to the loaded rows. For queues, the monitor also applies the filter to those
     /// that are not loaded, so its error is the fallback.
     private static func filterError(_ text: String, _ state: any PanelContext) -> String? {
-        let counted = state.panel == .queues ? state.monitor.counted : nil
-        return state.list.filterError ?? (counted?.filter == text ? counted?.filterError : nil)
+        if let error = state.list.filterError { return error }
+        // The monitor's result may still be that of an earlier filter.
+        guard state.panel == .queues, let allQueues = state.monitor.counted, allQueues.filter == text else {
+            return nil
+        }
+        return allQueues.filterError
     }
 
+    /// Draws the filter that is being typed into the upper border, followed by its error or its number of matches.
     private static func drawFilter(
         _ field: TextField, _ listing: Listing, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas
     ) {
@@ -91,7 +100,8 @@ package enum ObjectListView {
 
     // MARK: Table
 
-    /// Draws the column headings and as many rows as fit, starting at row `offset`.
+    /// Draws the column headings and as many rows as fit, starting at row `offset`. `selected` is an index into all
+    /// rows.
     package static func drawTable(
         _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
         _ canvas: inout Canvas
@@ -106,17 +116,19 @@ package enum ObjectListView {
             isMarked: { list.marks.contains($0.ref) }, &canvas)
     }
 
+    /// Draws the error that kept the list from loading, or else says why the list is empty.
     private static func drawEmpty(_ listing: Listing, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
     {
         if let error = loadError(listing, state) {
             return RowDescription(text: error.message, role: .critical).draw(in: area, &canvas)
         }
-        let words = RowDescription(text: emptyText(listing, state), role: .dim)
-        words.draw(in: area, &canvas)
-        let rest = area.below(words.lines(width: area.columns, limit: area.rows).count)
-        (endpointProblem(listing, state) ?? listing.words(state))?.draw(in: rest, &canvas)
+        let reason = RowDescription(text: emptyText(listing, state), role: .dim)
+        reason.draw(in: area, &canvas)
+        let areaBelow = area.below(reason.lines(width: area.columns, limit: area.rows).count)
+        explanation(listing, state)?.draw(in: areaBelow, &canvas)
     }
 
+    /// Why the list has no rows: it is still loading, a filter hides them, or there are no objects.
     private static func emptyText(_ listing: Listing, _ state: any PanelContext) -> String {
         guard listing.scope(state) != nil else {
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
@@ -125,9 +137,8 @@ package enum ObjectListView {
             return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."
         }
         if let field = state.typedFilter, !field.text.isEmpty {
-            if listing.arranger.matches(field.text, state.monitor) != nil {
-                return "No \(state.panel.noun ?? "") matches."
-            }
+            let coversUnloadedObjects = listing.arranger.matches(field.text, state.monitor) != nil
+            if coversUnloadedObjects { return "No \(state.panel.noun ?? "") matches." }
             return "No loaded \(state.panel.noun ?? "") matches."
                 + (listing.arranger.sendsFilter ? " Press Enter to search the broker." : "")
         }
@@ -137,15 +148,20 @@ package enum ObjectListView {
         return "\(text) \(state.keyName(of: creating)) declares one."
     }
 
-    /// The error to show in place of the list.
+    /// The error to show in place of an empty list: any error if the list has never loaded, and later only a refusal by
+    /// the broker.
     private static func loadError(_ listing: Listing, _ state: any PanelContext) -> EndpointError? {
         let freshness = listing.freshness(state)
         guard state.list.rows.isEmpty, let error = freshness.error else { return nil }
-        return freshness.sampledAt == nil || error.isRefusal ? error : nil
+        let hasNeverLoaded = freshness.sampledAt == nil
+        return hasNeverLoaded || error.isRefusal ? error : nil
     }
 
-    /// The problem of the endpoint, which replaces the explanation of the selected row.
-    private static func endpointProblem(_ listing: Listing, _ state: any PanelContext) -> RowDescription? {
-        (state.problem ?? listing.freshness(state).error?.message).map { RowDescription(text: $0, role: .critical) }
+    /// The problem of the endpoint if it has one, and otherwise the explanation of the selected row.
+    private static func explanation(_ listing: Listing, _ state: any PanelContext) -> RowDescription? {
+        if let problem = state.problem ?? listing.freshness(state).error?.message {
+            return RowDescription(text: problem, role: .critical)
+        }
+        return listing.words(state)
     }
 }

@@ -25,7 +25,8 @@ package struct ObjectRef: Hashable, Sendable {
         self.presentation = presentation
     }
 
-    /// Its display name. Only the default exchange and the tree of all exchanges have an empty name.
+    /// The name that is shown after ``noun``. The two objects without a name get a substitute: the tree of all
+    /// exchanges, which has no vhost either, and the default exchange.
     package var name: String {
         guard id.name.isEmpty else { return id.name }
         return id.vhost.isEmpty ? "of all exchanges" : "(default)"

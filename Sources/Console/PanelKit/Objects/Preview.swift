@@ -61,7 +61,8 @@ package struct Preview {
         var neededRows: Int { Preview.borderRows + sentence.count + gap + detailRows }
     }
 
-    /// Draws the box with the row's description and detail. Charts and related objects get the rows that are left.
+    /// Draws the box with the row's description, `words`, and its detail. `name` is the title of the box, unless the
+    /// detail has its own. Charts and related objects get the rows that are left.
     package func draw(
         _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
@@ -74,7 +75,8 @@ package struct Preview {
         // `RelatedObjects` then draws the charts too.
         let wantedRows = max(placement.minBoxRows, content.neededRows)
         let spareRows = placement.area.rows - wantedRows
-        if state.isTall, spareRows > (charts.isEmpty ? 0 : TimeChart.maxRows) {
+        let maxChartRows = charts.isEmpty ? 0 : TimeChart.maxRows
+        if state.isTall, spareRows > maxChartRows {
             placement.area = RelatedObjects.fill(
                 placement.area, under: max(wantedRows, Self.minBoxRows), state, &canvas
             ) {
@@ -93,7 +95,8 @@ package struct Preview {
         drawBox(content, title: detail?.title ?? name, state, in: box, &canvas)
     }
 
-    /// Reserves room for the aside at the right. If the area is too narrow for that, draws the aside at the bottom.
+    /// Reserves room for the aside at the right. If it does not fit there, draws it at the bottom, or leaves it out if
+    /// it fits nowhere. Returns the room that is left.
     private func placeAside(in area: Rect, _ canvas: inout Canvas) -> Placement {
         var placement = Placement(area: area, boxWidth: area.columns)
         guard let aside else { return placement }
@@ -141,10 +144,12 @@ package struct Preview {
         for (row, text) in zip(inside.row..., content.sentence) {
             canvas.put(text, content.sentenceRole, column: inside.column, row: row)
         }
-        let gap = box.rows >= content.neededRows ? content.gap : 0
+        let showsEverything = box.rows >= content.neededRows
+        let gap = showsEverything ? content.gap : 0
         let hiddenCount = drawDetail(content.detail, state, in: inside.below(content.sentence.count + gap), &canvas)
         let moreHint = "\(state.keyName(of: .open)) shows \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines")"
-        TitledBox(title, note: hiddenCount > 0 && !state.isSnapshot ? moreHint : nil).drawBorder(in: box, &canvas)
+        let showsHint = hiddenCount > 0 && !state.isSnapshot
+        TitledBox(title, note: showsHint ? moreHint : nil).drawBorder(in: box, &canvas)
     }
 
     /// Draws the lines that fit, and returns how many do not.
@@ -170,11 +175,13 @@ extension ObjectDetail {
     /// Whether the lines that fit in `size` already contain every sentence of a row's description. If so, the preview
     /// leaves out the description.
     fileprivate func repeats(_ description: String, within size: Size) -> Bool {
-        let text = lines.prefix(max(0, size.rows)).filter { $0.width <= size.columns }
-            .compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
-            .joined(separator: " ").lowercased()
+        var visibleRows: [String] = []
+        for line in lines.prefix(max(0, size.rows)) where line.width <= size.columns {
+            if case .row(let text, _, _) = line { visibleRows.append(text) }
+        }
+        let visibleText = visibleRows.joined(separator: " ").lowercased()
         // Ignore the object's name at the start of the description, because the box shows it as its title.
-        let claim = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""
-        return !claim.isEmpty && claim.split(separator: ". ").allSatisfy { text.contains($0) }
+        let sentences = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""
+        return !sentences.isEmpty && sentences.split(separator: ". ").allSatisfy { visibleText.contains($0) }
     }
 }

@@ -11,7 +11,8 @@ package struct RelatedObjects {
         private let count: Int
         private let drawRows: (Rect, _ isOld: Bool, inout Canvas) -> Void
 
-        /// `row` is called only for the items on the screen. `empty` is shown if there are no items.
+        /// Creates a table of `items`. `row` turns an item into the value that the columns read, and is called only for
+        /// the items on the screen. `empty` is shown if there are no items.
         package init<Item, Shown>(
             _ title: String, _ items: [Item], _ columns: [Column<Shown>], empty: String = "None.",
             row: @escaping (Item) -> Shown
@@ -22,6 +23,8 @@ package struct RelatedObjects {
                 guard !items.isEmpty else {
                     return RowDescription(text: empty, role: .dim).draw(in: TitledBox.inside(box), &canvas)
                 }
+                // As in a list panel, the table starts next to the left border and ends one column before the right
+                // one.
                 let area = Rect(column: box.column + 1, row: box.row + 1, columns: box.columns - 3, rows: box.rows - 2)
                 let visibleItems = items.prefix(area.rows - 1).map(row)
                 let columns = columns.filter(\.isShown)
@@ -39,8 +42,9 @@ package struct RelatedObjects {
         private static let borderAndTitleRows = 3
 
         fileprivate func draw(in area: Rect, isOld: Bool, _ canvas: inout Canvas) {
-            TitledBox(title, count: count == 0 ? nil : Figures.part(area.rows - Self.borderAndTitleRows, of: count))
-                .drawBorder(in: area, &canvas)
+            let visibleCount = area.rows - Self.borderAndTitleRows
+            let countText = count == 0 ? nil : Figures.part(visibleCount, of: count)
+            TitledBox(title, count: countText).drawBorder(in: area, &canvas)
             drawRows(area, isOld, &canvas)
         }
     }
@@ -76,12 +80,15 @@ package struct RelatedObjects {
     /// Draws as many of the lists as fit, one below the other.
     private func drawLists(in area: Rect, _ state: any PanelContext, _ canvas: inout Canvas) {
         var rest = area
-        for (place, list) in lists.enumerated() {
+        for (index, list) in lists.enumerated() {
             // A long list leaves a fair share of the rows to the lists after it.
-            let laterLists = lists.dropFirst(place + 1)
-            let reservedRows = laterLists.reduce(0) { $0 + min($1.wantedRows, rest.rows / (laterLists.count + 1)) }
-            let rows = min(list.wantedRows, max(rest.rows - reservedRows, min(rest.rows, Self.minRows)))
-            guard rows >= min(list.wantedRows, Self.minRows) else { break }
+            let laterLists = lists.dropFirst(index + 1)
+            let fairShare = rest.rows / (laterLists.count + 1)
+            let reservedRows = laterLists.reduce(0) { sum, later in sum + min(later.wantedRows, fairShare) }
+            let availableRows = max(rest.rows - reservedRows, min(rest.rows, Self.minRows))
+            let rows = min(list.wantedRows, availableRows)
+            let isWorthDrawing = rows >= min(list.wantedRows, Self.minRows)
+            guard isWorthDrawing else { break }
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
             rest = rest.below(rows)
         }

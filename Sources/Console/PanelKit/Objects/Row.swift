@@ -7,7 +7,7 @@ package struct Row<Item: Sendable>: Sendable {
     package var item: Item
     /// Whether the vhost column shows the row's vhost.
     package var showsVhost: Bool
-    /// An explanation for the user. `role` shows how serious it is.
+    /// The explanation of the row for the user. `role` shows how serious it is.
     package var words: String
     package var role: ThemeRole
     /// Whether the row comes first among the problems.
@@ -34,6 +34,7 @@ package struct Row<Item: Sendable>: Sendable {
 package typealias ObjectRow = Row<any Sendable>
 
 extension Row {
+    /// The same row without the type of its item, so that one list view can hold the rows of any panel.
     var erased: ObjectRow {
         var row = ObjectRow(ref, item, showsVhost: showsVhost, words: words, role: role, isUrgent: isUrgent)
         row.comesLast = comesLast

@@ -10,6 +10,8 @@ package struct TimeChart {
         fileprivate let hasValues: Bool
         fileprivate let line: (_ end: Duration, ChartSpan) -> Plot.Line
 
+        /// Creates one line of a chart from `points`, oldest first. `time` and `value` read a point, and a nil value is
+        /// a missing sample.
         package init<Point>(
             _ name: String, _ role: ThemeRole, _ points: some BidirectionalCollection<Point>,
             at time: @escaping (Point) -> Duration, _ value: @escaping (Point) -> Double?,
@@ -19,8 +21,10 @@ package struct TimeChart {
             self.unit = unit
             hasValues = points.contains { value($0) != nil }
             line = { end, span in
-                Plot.Line(name, points.reversed().prefix(3).lazy.compactMap(value).first, role) {
-                    TimeSeries.buckets(points, time: time, value: value, end: end, count: $0, span: span.length)
+                // The newest value counts as current only if it is among the last three points.
+                let latest = points.reversed().prefix(3).lazy.compactMap(value).first
+                return Plot.Line(name, latest, role) { count in
+                    TimeSeries.buckets(points, time: time, value: value, end: end, count: count, span: span.length)
                 }
             }
         }
@@ -66,13 +70,14 @@ package struct TimeChart {
         let chartedIndices = plots.indices.filter { !plots[$0].isConstant }.prefix(maxCharts)
         var unchartedFigures = plots.indices.filter { !chartedIndices.contains($0) }.flatMap { plots[$0].figures }[...]
         guard !chartedIndices.isEmpty else { return drawFigures(Array(unchartedFigures), of: owner, in: area, &canvas) }
-        let hasKey = queue != nil && !state.isSnapshot && state.refusal(of: .chartSpan) == nil
-        let key = hasKey ? state.keyName(of: .chartSpan) : nil
-        for (place, index) in chartedIndices.enumerated() {
-            let box = area.top(maxRows).share(place, of: chartedIndices.count)
-            let title = place == 0 ? owner ?? charts[index].title : charts[index].title
+        let canChangeSpan = queue != nil && !state.isSnapshot && state.refusal(of: .chartSpan) == nil
+        let spanKey = canChangeSpan ? state.keyName(of: .chartSpan) : nil
+        for (position, index) in chartedIndices.enumerated() {
+            let box = area.top(maxRows).share(position, of: chartedIndices.count)
+            let ownerTitle = position == 0 ? owner : nil
+            let title = ownerTitle ?? charts[index].title
             let note = takeNote(from: &unchartedFigures, width: box.columns - 6)
-            TitledBox(title, count: axis.span.rawValue, key: key, note: note).drawBorder(in: box, &canvas)
+            TitledBox(title, count: axis.span.rawValue, key: spanKey, note: note).drawBorder(in: box, &canvas)
             plots[index].draw(in: TitledBox.inside(box), axis: axis, &canvas)
             if state.showsOldFigures { canvas.restyle(TitledBox.inside(box), .stale) }
         }
@@ -87,7 +92,7 @@ package struct TimeChart {
         return texts.joined(separator: " · ")
     }
 
-    /// The newest figures in one line, in a box if there is room for one.
+    /// Draws the latest figures in one line instead of charts, in a box if there is room for one.
     private static func drawFigures(_ figures: [Phrase], of owner: String?, in area: Rect, _ canvas: inout Canvas) {
         let boxRows = 3
         guard area.rows >= boxRows else {

@@ -15,6 +15,7 @@ extension Frame {
 
 /// Replacements for glyphs that a terminal cannot show.
 enum Degradation {
+    /// Replaces a braille pattern (U+2800 to U+28FF) by a block element, and leaves any other character unchanged.
     static func block(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         switch scalar.value {
         case 0x2800: " "
@@ -23,6 +24,8 @@ enum Degradation {
         }
     }
 
+    /// The closest ASCII character, or "?" if there is none. The ranges are Unicode's braille patterns, box-drawing
+    /// characters and block elements.
     static func ascii(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         if scalar.value < 0x80 { return scalar }
         if let replacement = signs[scalar] { return replacement }

@@ -102,8 +102,8 @@ package struct Frame: Hashable, Sendable {
     package mutating func draw(_ other: Frame, column: Int, row: Int) {
         let left = Rect.clamped(column)
         let top = Rect.clamped(row)
-        if let place = other.cursor {
-            cursor = Cursor(column: left + Rect.clamped(place.column), row: top + Rect.clamped(place.row))
+        if let otherCursor = other.cursor {
+            cursor = Cursor(column: left + Rect.clamped(otherCursor.column), row: top + Rect.clamped(otherCursor.row))
         }
         for sourceRow in 0..<other.size.rows {
             // A row as wide as the frame cannot split a wide character, so it is copied in one step.
@@ -120,6 +120,7 @@ package struct Frame: Hashable, Sendable {
 
     /// Stores a cell that may lie outside the frame. A wide character that is cut by an edge leaves a blank.
     private mutating func setClipped(_ cell: Cell, _ x: Int, _ y: Int) {
+        // A cell of width 0 is the right half of a wide character, which is stored together with its left half.
         guard cell.width > 0 else { return }
         let fits = contains(x + Int(cell.width) - 1, y)
         if fits, x >= 0 {
@@ -138,12 +139,14 @@ package struct Frame: Hashable, Sendable {
     }
 
     /// Replaces each character with the one that `replacement` returns, which must be one column wide. If a wide
-    /// character is replaced, its right half becomes a blank.
+    /// character is replaced, its right half becomes a blank. A character that stays the same keeps its combining marks
+    /// only if `keepsMarks` is true.
     mutating func replaceGlyphs(keepsMarks: Bool, _ replacement: (Unicode.Scalar) -> Unicode.Scalar) {
         for index in cells.indices where cells[index].width > 0 {
             let base = cells[index].glyph.base
             let newBase = replacement(base)
-            if newBase == base, keepsMarks || cells[index].glyph == Glyph(newBase) { continue }
+            let isUnchanged = keepsMarks ? newBase == base : cells[index].glyph == Glyph(newBase)
+            if isUnchanged { continue }
             let isWide = cells[index].width == 2
             cells[index].glyph = Glyph(newBase)
             cells[index].width = 1
@@ -168,8 +171,10 @@ package struct Frame: Hashable, Sendable {
     private mutating func set(_ cell: Cell, _ column: Int, _ row: Int) {
         let index = row * size.columns + column
         let last = index + Int(cell.width) - 1
-        if cells[index].width == 0 { blank(index - 1) }
-        if cells[last].width == 2 { blank(last + 1) }
+        let overwritesRightHalf = cells[index].width == 0
+        if overwritesRightHalf { blank(index - 1) }
+        let overwritesLeftHalf = cells[last].width == 2
+        if overwritesLeftHalf { blank(last + 1) }
         cells[index] = cell
         if cell.width == 2 {
             cells[last] = Cell(glyph: .continuation, width: 0, style: cell.style)

@@ -20,20 +20,29 @@ package struct Glyph: Hashable, Sendable {
 
     /// The letter and its marks.
     var scalars: (Unicode.Scalar, Unicode.Scalar?, Unicode.Scalar?) {
-        (base, Self.scalar(bits >> 21 & Self.mask), Self.scalar(bits >> 42 & Self.mask))
+        let firstMark = Self.scalar((bits >> Self.bitsPerScalar) & Self.mask)
+        let secondMark = Self.scalar((bits >> (2 * Self.bitsPerScalar)) & Self.mask)
+        return (base, firstMark, secondMark)
     }
 
     /// Adds a mark to the letter; false if the letter has the maximum already.
     mutating func add(mark: Unicode.Scalar) -> Bool {
-        for place in 1...UInt64(Self.maximumMarks) where bits >> (21 * place) & Self.mask == 0 {
-            bits |= UInt64(mark.value) << (21 * place)
-            return true
+        for slot in 1...UInt64(Self.maximumMarks) {
+            let shift = Self.bitsPerScalar * slot
+            let isFree = (bits >> shift) & Self.mask == 0
+            if isFree {
+                bits |= UInt64(mark.value) << shift
+                return true
+            }
         }
         return false
     }
 
+    private static let bitsPerScalar: UInt64 = 21
+    /// The bits of one scalar.
     private static let mask: UInt64 = 0x1F_FFFF
 
+    /// Decodes one of the three slots; nil if it is empty.
     private static func scalar(_ value: UInt64) -> Unicode.Scalar? {
         value == 0 ? nil : Unicode.Scalar(UInt32(truncatingIfNeeded: value))
     }

@@ -20,6 +20,7 @@ package struct Style: Hashable, Sendable {
         Style(foreground: foreground, background: background, attributes: attributes.union(more))
     }
 
+    /// The same style on another background.
     package func on(_ background: Color) -> Style {
         Style(foreground: foreground, background: background, attributes: attributes)
     }

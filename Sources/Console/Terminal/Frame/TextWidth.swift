@@ -20,6 +20,7 @@ package enum TextWidth {
         let total = glyphs.reduce(0) { $0 + $1.width }
         if total <= width { return string(glyphs[...]) }
         guard width > 0 else { return "" }
+        // The ellipsis takes one column. The head gets the larger half of the rest, and the tail what it leaves.
         let textColumns = width - 1
         let head = prefix(glyphs[...], columns: textColumns - textColumns / 2)
         let tail = suffix(glyphs[...], columns: textColumns - head.reduce(0) { $0 + $1.width })
@@ -57,7 +58,8 @@ package enum TextWidth {
         for word in text.split(whereSeparator: \.isWhitespace) {
             let columns = of(word)
             if !line.isEmpty, lineWidth + 1 + columns <= width {
-                line += " " + (plainWidth(String(word)) == nil ? string(Array(GlyphSequence(word))[...]) : String(word))
+                let needsSanitising = plainWidth(String(word)) == nil
+                line += " " + (needsSanitising ? string(Array(GlyphSequence(word))[...]) : String(word))
                 lineWidth += 1 + columns
                 continue
             }
@@ -102,6 +104,7 @@ package enum TextWidth {
         String(repeating: " ", count: min(max(count, 0), Size.limit))
     }
 
+    /// As many glyphs from the start as fit in `columns`.
     private static func prefix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
         var remainingColumns = columns
         return glyphs.prefix {
@@ -110,6 +113,7 @@ package enum TextWidth {
         }
     }
 
+    /// As many glyphs from the end as fit in `columns`.
     private static func suffix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
         var remainingColumns = columns
         var start = glyphs.endIndex

@@ -14,16 +14,20 @@ enum WidthTable {
 
     private static func width(of scalar: Unicode.Scalar) -> Int {
         let value = scalar.value
-        if value < 0x300 { return 1 }
-        if (0x1160...0x11FF).contains(value) || (0xD7B0...0xD7FF).contains(value) { return 0 }
+        let firstCombiningMark: UInt32 = 0x300
+        if value < firstCombiningMark { return 1 }
+        let isHangulVowelOrFinal = (0x1160...0x11FF).contains(value) || (0xD7B0...0xD7FF).contains(value)
+        if isHangulVowelOrFinal { return 0 }
         switch scalar.properties.generalCategory {
         case .nonspacingMark, .enclosingMark: return 0
         default: return isWide(value) ? 2 : 1
         }
     }
 
+    /// Whether a code point is in one of the ``wide`` ranges, the first of which begins at U+1100.
     private static func isWide(_ value: UInt32) -> Bool {
         if value < 0x1100 { return false }
+        // A binary search for the first range that does not end before the value.
         var low = 0
         var high = wide.count
         while low < high {

@@ -23,15 +23,14 @@ extension Key {
             self = .character(character)
             return
         }
-        let lowercaseName = name.lowercased()
-        if lowercaseName == "space" {
+        let lowercased = name.lowercased()
+        if lowercased == "space" {
             self = " "
-        } else if let entry = Self.names.first(where: { $0.name == lowercaseName || $0.others.contains(lowercaseName) })
-        {
+        } else if let entry = Self.names.first(where: { $0.name == lowercased || $0.aliases.contains(lowercased) }) {
             self = entry.key
-        } else if let function = Self.function(named: lowercaseName) {
+        } else if let function = Self.function(named: lowercased) {
             self = function
-        } else if let control = Self.control(named: lowercaseName) {
+        } else if let control = Self.control(named: lowercased) {
             self = control
         } else {
             return nil
@@ -54,23 +53,26 @@ extension Key {
         return name == "f\(number)" ? .function(number) : nil
     }
 
+    /// Parses a name such as `ctrl-d`, `control-d` or `^d`; nil unless a terminal can send that key as a distinct code.
     private static func control(named name: String) -> Key? {
         for prefix in ["ctrl-", "control-", "^"] where name.hasPrefix(prefix) {
             let rest = name.dropFirst(prefix.count)
             if rest == "space" { return .control(" ") }
             guard rest.count == 1, let letter = rest.first else { return nil }
             guard !indistinguishable.contains(where: { $0.letter == letter }) else { return nil }
-            guard ("a"..."z").contains(letter) || "\\]^_".contains(letter) else { return nil }
+            let hasControlCode = ("a"..."z").contains(letter) || "\\]^_".contains(letter)
+            guard hasControlCode else { return nil }
             return .control(letter)
         }
         return nil
     }
 
+    /// Whether the character is shown as itself, unlike a control character or an invisible one.
     static func isPrintable(_ character: Character) -> Bool {
         character.unicodeScalars.allSatisfy { $0.visible == $0 }
     }
 
-    private static let names: [(key: Key, name: String, others: [String])] = [
+    private static let names: [(key: Key, name: String, aliases: [String])] = [
         (.enter, "enter", ["return"]), (.escape, "esc", ["escape"]), (.tab, "tab", []),
         (.backTab, "shift-tab", ["backtab"]), (.backspace, "backspace", []), (.delete, "delete", ["del"]),
         (.insert, "insert", ["ins"]), (.up, "up", []), (.down, "down", []), (.left, "left", []),

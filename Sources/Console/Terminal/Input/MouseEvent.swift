@@ -14,9 +14,9 @@ package struct MouseEvent: Hashable, Sendable {
         case wheelDown
     }
 
-    /// From 0 at the left.
+    /// The column of the pointer, counted from 0 at the left.
     package var column: Int
-    /// From 0 at the top.
+    /// The row of the pointer, counted from 0 at the top.
     package var row: Int
     package var button: Button
 

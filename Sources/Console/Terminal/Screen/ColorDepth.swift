@@ -13,8 +13,8 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
 
     package static func < (left: ColorDepth, right: ColorDepth) -> Bool { left.rawValue < right.rawValue }
 
-    /// The depth of a terminal. `colors` is the number in its terminfo description, and `isDirect` is whether its
-    /// colour numbers are RGB values.
+    /// The depth of a terminal. `colors` is the number in its terminfo description, `isDirect` is whether its colour
+    /// numbers are RGB values, and `noColor` is the value of the environment variable `NO_COLOR`.
     package static func of(colors: Int, isDirect: Bool, noColor: String?) -> ColorDepth {
         if let noColor, !noColor.isEmpty { return .mono }
         switch colors {
@@ -51,14 +51,16 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
         adapted.foreground = nearest(style.foreground)
         adapted.background = nearestBackground(style.background)
         guard self < .indexed256 else { return adapted }
+        // Text that was given its background's colour is left invisible.
         if style.foreground != style.background { makeLegible(&adapted) }
+        // With 8 colours, a bright foreground is shown as the normal colour in bold.
         if self == .ansi8, case .indexed(let index) = adapted.foreground, index >= Self.firstBright {
             adapted.foreground = .indexed(index - Self.firstBright)
             adapted.attributes.insert(.bold)
         }
         // With so few colours, two different backgrounds may become the same.
-        let stoodOut = style.background != plain && style.background != .default
-        if stoodOut, adapted.background == nearestBackground(plain) { adapted.attributes.insert(.reverse) }
+        let wasHighlighted = style.background != plain && style.background != .default
+        if wasHighlighted, adapted.background == nearestBackground(plain) { adapted.attributes.insert(.reverse) }
         return adapted
     }
 
@@ -94,12 +96,15 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     package func nearest(_ color: Color) -> Color {
         switch (self, color) {
         case (.mono, _), (_, .default): return .default
+        // A direct-colour terminal reads every number from 8 on as an RGB value, so such an index must be converted.
         case (.direct, .indexed(let index)) where index >= 8:
             let (red, green, blue) = Palette.components(index)
             return .rgb(red, green, blue)
         case (.direct, _), (.indexed256, .indexed): return color
         case (.indexed256, .rgb(let red, let green, let blue)):
+            // The first 16 colours are left out, because they depend on the terminal's theme.
             return .indexed(Palette.nearest(red, green, blue, in: 16...255))
+        // The remaining depths have only the ANSI colours, which are the indices below 16.
         case (_, .indexed(let index)) where index < 16: return color
         case (_, .indexed(let index)):
             let (red, green, blue) = Palette.components(index)

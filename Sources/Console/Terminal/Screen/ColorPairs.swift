@@ -21,9 +21,12 @@ struct ColorPairs {
     }
     private let depth: ColorDepth
     private let limit: Int32
+    /// The number of the next pair to allocate.
     private var next: Int32 = 1
+    /// The allocated pairs. A key has the foreground's number in its upper half and the background's in its lower half.
     private var pairs: [UInt64: Int32] = [:]
     private var looks: [Style: Look] = [:]
+    /// The latest look-up, which spares a dictionary access for a run of cells in one style.
     private var last: (style: Style, look: Look)?
 
     /// The caller must have initialised curses' colours with `start_color()`.
@@ -35,14 +38,14 @@ struct ColorPairs {
     /// The style in the form that curses takes.
     mutating func look(of style: Style) -> Look {
         if let last, last.style == style { return last.look }
-        let look = looks[style] ?? make(style)
+        let look = looks[style] ?? makeAndCacheLook(of: style)
         last = (style, look)
         return look
     }
 
-    private mutating func make(_ style: Style) -> Look {
+    private mutating func makeAndCacheLook(of style: Style) -> Look {
         let adapted = depth.adapt(style, plain: plain)
-        let look = Look(attributes: Self.bits(adapted.attributes), pair: pair(adapted))
+        let look = Look(attributes: Self.bits(adapted.attributes), pair: pair(for: adapted))
         looks[style] = look
         return look
     }
@@ -56,7 +59,9 @@ struct ColorPairs {
         areExhausted = false
     }
 
-    private mutating func pair(_ style: Style) -> Int32 {
+    /// The number of the pair with the style's colours, which is allocated if it is new. If no pair is left, sets
+    /// ``areExhausted`` and returns 0.
+    private mutating func pair(for style: Style) -> Int32 {
         let foreground = Self.number(style.foreground)
         let background = Self.number(style.background)
         // Pair 0 is predefined as the terminal's default colours.
@@ -73,6 +78,7 @@ struct ColorPairs {
         return newPair
     }
 
+    /// The number by which curses knows a colour: -1 for the default, else the palette index or the RGB value.
     private static func number(_ color: Color) -> Int32 {
         switch color {
         case .default: return -1

@@ -11,8 +11,11 @@ enum EmergencyRestore {
         var streams: StreamRedirection
         /// The file descriptor that the screen writes to.
         var output: Int32
+        /// The terminal's settings from before the screen opened.
         var settings: termios
+        /// The escape sequences that restore the terminal.
         var sequence: UnsafeMutableBufferPointer<UInt8>
+        /// The text that is printed after a trap.
         var message: UnsafeMutableBufferPointer<UInt8>
     }
 
@@ -29,7 +32,8 @@ enum EmergencyRestore {
         atexit { EmergencyRestore.restoreNow() }
     }()
 
-    /// Prepares everything. Call it on the thread that owns the screen, before the terminal is changed.
+    /// Stores what ``restoreNow()`` will need, and installs the handlers for traps. Call it on the thread that owns the
+    /// screen, before the terminal is changed.
     static func prepare(
         streams: StreamRedirection, output: Int32, settings: termios, sequence: [UInt8], message: String
     ) {
@@ -38,7 +42,7 @@ enum EmergencyRestore {
             streams: streams, output: output, settings: settings, sequence: copy(sequence),
             message: copy(Array(message.utf8)))
         for trap in traps {
-            warren_handle_signal(trap, { EmergencyRestore.handle($0) }, formerActions + Int(trap))
+            warren_handle_signal(trap, { EmergencyRestore.handleTrap($0) }, formerActions + Int(trap))
         }
     }
 
@@ -54,7 +58,8 @@ enum EmergencyRestore {
         oldPlan.message.deallocate()
     }
 
-    /// Restores the terminal if that is necessary. Safe in a signal handler.
+    /// Restores the terminal's modes and settings and the standard streams, at most once after `arm(true)`. Safe in a
+    /// signal handler.
     static func restoreNow() {
         guard plan.pointee?.isArmed == true, let armedPlan = plan.pointee else { return }
         plan.pointee?.isArmed = false
@@ -67,7 +72,7 @@ enum EmergencyRestore {
 
     /// The handler of a trap: restores the terminal, prints the message, and raises the signal again with its former
     /// action.
-    private static func handle(_ signal: Int32) {
+    private static func handleTrap(_ signal: Int32) {
         if plan.pointee?.isArmed == true, let armedPlan = plan.pointee {
             restoreNow()
             _ = write(STDERR_FILENO, armedPlan.message.baseAddress, armedPlan.message.count)

@@ -40,15 +40,20 @@ struct EscapeSequence {
         }
     }
 
+    /// Advances the parser by one character.
     mutating func append(_ scalar: Unicode.Scalar) -> Step {
         switch (state, scalar) {
         case (.escapes(let count), "\u{1B}"): state = .escapes(count + 1)
         case (.escapes, "["), (.escapes, "O"): state = .parameters("")
+        // These characters begin a control string: OSC, DCS, APC, PM or SOS.
         case (.escapes, "]"), (.escapes, "P"), (.escapes, "_"), (.escapes, "^"), (.escapes, "X"):
             state = .string(isEmpty: true)
+        // Alt with a key, the last character of a payload, or the BEL that ends a control string.
         case (.escapes, _), (.payload(1), _), (.string, "\u{7}"): return .ended(nil)
         case (.payload(let count), _): state = .payload(count - 1)
+        // This begins the terminator `ESC \`, which then ends like Alt with a key.
         case (.string, "\u{1B}"): state = .escapes(1)
+        // No other control character belongs in a sequence.
         case (_, "\0"..<" "): return .broken
         case (.string, _): state = .string(isEmpty: false)
         // A mouse report in the old protocol: the button, the column and the row follow.
@@ -57,6 +62,7 @@ struct EscapeSequence {
         case (.parameters(""), "["): state = .payload(1)
         // rxvt ends the sequences of shifted keys with `$`.
         case (.parameters(let text), "$") where Int(text) != nil: return .ended(nil)
+        // The characters from space to `?` are parameters. Any other character is the final one.
         case (.parameters(let text), " "..."?"):
             state = .parameters(String((text + String(scalar)).prefix(Self.maxParameterLength)))
         case (.parameters(let text), _): return .ended(Self.event(parameters: text, final: scalar))
@@ -64,6 +70,7 @@ struct EscapeSequence {
         return .continues
     }
 
+    /// The event that a complete control sequence stands for; nil unless it is the Escape key or a mouse report.
     private static func event(parameters: String, final: Unicode.Scalar) -> InputEvent? {
         // The Escape key in kitty's keyboard protocol. Unlike a bare ESC, it cannot merge with the next key.
         if parameters == "27", final == "u" { return .key(.escape) }
@@ -81,8 +88,8 @@ struct EscapeSequence {
         // The bits for Shift, Meta and Control.
         let modifiers = 4 | 8 | 16
         let buttons: [Int: MouseEvent.Button] = [0: .left, 1: .middle, 2: .right, 64: .wheelUp, 65: .wheelDown]
-        return buttons[code & ~modifiers].map {
-            .mouse(MouseEvent(column: column - 1, row: row - 1, button: final == "m" ? .release : $0))
-        }
+        guard let button = buttons[code & ~modifiers] else { return nil }
+        // The terminal counts columns and rows from 1.
+        return .mouse(MouseEvent(column: column - 1, row: row - 1, button: final == "m" ? .release : button))
     }
 }

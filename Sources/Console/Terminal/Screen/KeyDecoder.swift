@@ -28,8 +28,12 @@ struct KeyDecoder {
             return event
         case .broken, nil:
             // An Escape begins a new sequence. Any other character is a key press.
-            sequence = scalar == "\u{1B}" ? EscapeSequence() : nil
-            return sequence == nil ? Self.key(scalar).map(InputEvent.key) : nil
+            if scalar == "\u{1B}" {
+                sequence = EscapeSequence()
+                return nil
+            }
+            sequence = nil
+            return Self.key(scalar).map(InputEvent.key)
         }
     }
 
@@ -43,7 +47,8 @@ struct KeyDecoder {
     /// Forgets a sequence whose end has not come, so that it swallows no later key.
     mutating func dropSequence() { sequence = nil }
 
-    /// Handles a key code. Inside a paste, every code except the end of the paste is ignored.
+    /// Returns the event for one of curses' key codes, such as `KEY_UP`, if there is one. A key that is pressed with
+    /// Alt is ignored, and so is every code inside a paste except its end marker.
     mutating func code(_ code: Int32) -> InputEvent? {
         // Some terminals send Alt and an arrow as Escape and that arrow.
         let hasAlt = sequence.take()?.escapesAtPause == 1
@@ -58,7 +63,7 @@ struct KeyDecoder {
         }
     }
 
-    /// Ends a paste, even if its end was not received.
+    /// Ends a paste, even if its end marker was not received, and returns its text as an event; nil outside of a paste.
     mutating func endPaste() -> InputEvent? {
         defer {
             pasted = nil
@@ -67,12 +72,14 @@ struct KeyDecoder {
         return pasted.map { .paste(String($0)) }
     }
 
+    /// The key that sends this character; nil for a C1 control character (0x80 to 0x9F), which no key sends.
     static func key(_ scalar: Unicode.Scalar) -> Key? {
         switch scalar.value {
         case 0x00: .control(" ")
         case 0x09: .tab
         case 0x0A, 0x0D: .enter
         case 0x08, 0x7F: .backspace
+        // Control clears a character's upper bits. Adding them back gives `a` to `z`, or one of `\`, `]`, `^` and `_`.
         case 0x01...0x1A: .control(Character(Unicode.Scalar(UInt8(scalar.value) + 0x60)))
         case 0x1C...0x1F: .control(Character(Unicode.Scalar(UInt8(scalar.value) + 0x40)))
         case 0x80...0x9F: nil
@@ -80,6 +87,7 @@ struct KeyDecoder {
         }
     }
 
+    /// The key for one of curses' key codes. Shifted keys and the corners of the keypad count as the plain keys.
     static func key(code: Int32) -> Key? {
         switch code {
         case KEY_ENTER: .enter

@@ -7,16 +7,19 @@ enum Palette {
         (127, 127, 127), (255, 0, 0), (0, 255, 0), (255, 255, 0), (92, 92, 255), (255, 0, 255), (0, 255, 255),
         (255, 255, 255),
     ]
+    /// The six levels that each channel can have in the colour cube.
     private static let cube: [UInt8] = [0, 95, 135, 175, 215, 255]
 
+    /// The red, green and blue of a palette index. Indices 0 to 15 are the ANSI colours, 16 to 231 are a 6×6×6 colour
+    /// cube, and 232 to 255 are a ramp of greys.
     static func components(_ index: UInt8) -> (UInt8, UInt8, UInt8) {
         if index < 16 { return ansi[Int(index)] }
         if index >= 232 {
             let grey = 8 + 10 * (index - 232)
             return (grey, grey, grey)
         }
-        let place = Int(index) - 16
-        return (cube[place / 36], cube[place / 6 % 6], cube[place % 6])
+        let cubeIndex = Int(index) - 16
+        return (cube[cubeIndex / 36], cube[cubeIndex / 6 % 6], cube[cubeIndex % 6])
     }
 
     /// Returns the one of the 16 ANSI colours that has the same hue. Choosing by distance instead would turn a pale red
@@ -35,10 +38,13 @@ enum Palette {
         }
         // An ANSI colour number has one bit each for red, green and blue. Adding 8 selects the bright variant.
         let middle = (Int(high) + Int(low)) / 2
-        let hue: UInt8 =
-            (Int(red) > middle ? 1 : 0) | (Int(green) > middle ? 2 : 0) | (Int(blue) > middle ? 4 : 0)
-        let isBright = low > 90 || high > 230
-        return isBright ? hue + 8 : hue
+        var hue: UInt8 = 0
+        if Int(red) > middle { hue |= 1 }
+        if Int(green) > middle { hue |= 2 }
+        if Int(blue) > middle { hue |= 4 }
+        let isPale = low > 90
+        let isIntense = high > 230
+        return isPale || isIntense ? hue + 8 : hue
     }
 
     /// The minimum difference between a colour's highest and lowest RGB channel. Below it, the colour counts as grey.
@@ -49,6 +55,7 @@ enum Palette {
     /// Returns the ANSI colour `index` if text in it is legible on `background`, and otherwise black or white.
     static func legible(_ index: UInt8, on background: UInt8) -> UInt8 {
         let back = luminance(background)
+        // The contrast ratio as WCAG 2.2 defines it, from 1 to 21.
         func contrast(_ index: UInt8) -> Double {
             let front = luminance(index)
             return (max(front, back) + 0.05) / (min(front, back) + 0.05)
@@ -69,7 +76,8 @@ enum Palette {
         return 0.2126 * linear(red) + 0.7152 * linear(green) + 0.0722 * linear(blue)
     }
 
-    /// The index in a range whose colour is nearest, by a distance weighted for the eye ("redmean").
+    /// The palette index in `range` whose colour is nearest. The distance is the "redmean" formula, which weights the
+    /// channels as the eye does.
     static func nearest(_ red: UInt8, _ green: UInt8, _ blue: UInt8, in range: ClosedRange<UInt8>) -> UInt8 {
         var nearestIndex = range.lowerBound
         var leastDistance = Int.max

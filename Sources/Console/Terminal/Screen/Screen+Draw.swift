@@ -7,6 +7,7 @@ extension Screen {
         assertOpen()
         let frame = frame.degraded(to: glyphs)
         if pairs.areExhausted {
+            // The last frame ran out of colour pairs. Renumbering them affects every cell, so all are drawn again.
             pairs.reset()
             shown = nil
         }
@@ -18,11 +19,13 @@ extension Screen {
         } else {
             curs_set(0)
         }
+        // So far only curses' buffer has changed. These two calls send it to the terminal.
         wnoutrefresh(warren_stdscr())
         doupdate()
         shown = frame
     }
 
+    /// Writes the changed part of a row to curses' buffer.
     private func drawRow(_ row: Int, of frame: Frame) {
         let newCells = frame.row(row)
         guard let span = changedSpan(row, newCells) else { return }
@@ -38,7 +41,8 @@ extension Screen {
         warren_write_cells(Int32(row), Int32(span.lowerBound), cells, Int32(cells.count))
     }
 
-    /// The columns of a row from the first to the last that differs from the shown frame. Wide letters are not split.
+    /// The columns of a row from the first to the last that differs from the shown frame; nil if none differs. The span
+    /// never splits a wide character.
     private func changedSpan(_ row: Int, _ new: ArraySlice<Cell>) -> Range<Int>? {
         guard let shown else { return 0..<size.columns }
         let old = shown.row(row)
@@ -47,23 +51,26 @@ extension Screen {
         let oldStart = old.startIndex
         let newStart = new.startIndex
         let end = min(new.count, size.columns)
+        func isUnchanged(_ column: Int) -> Bool { old[oldStart + column] == new[newStart + column] }
+        // The right half of a wide character is a cell of width 0.
+        func isInsideWideCharacter(_ column: Int) -> Bool {
+            new[newStart + column].width == 0 || old[oldStart + column].width == 0
+        }
         var first = 0
         var last = end
-        while first < end, old[oldStart + first] == new[newStart + first] { first += 1 }
-        while last > first, old[oldStart + last - 1] == new[newStart + last - 1] { last -= 1 }
-        // Widen the span while it begins or ends inside a wide character, whose right half has width 0.
-        while first > 0, first < end, new[newStart + first].width == 0 || old[oldStart + first].width == 0 {
-            first -= 1
-        }
-        while last < end, new[newStart + last].width == 0 || old[oldStart + last].width == 0 { last += 1 }
+        while first < end, isUnchanged(first) { first += 1 }
+        while last > first, isUnchanged(last - 1) { last -= 1 }
+        while first > 0, first < end, isInsideWideCharacter(first) { first -= 1 }
+        while last < end, isInsideWideCharacter(last) { last += 1 }
         return first < last ? first..<last : nil
     }
 
     private func cursesCell(_ cell: Cell) -> warren_cell {
         let look = pairs.look(of: cell.style)
-        let (base, first, second) = cell.glyph.scalars
+        let (base, firstMark, secondMark) = cell.glyph.scalars
         return warren_cell(
-            text: (base.value, first?.value ?? 0, second?.value ?? 0), attributes: look.attributes, pair: look.pair,
+            text: (base.value, firstMark?.value ?? 0, secondMark?.value ?? 0), attributes: look.attributes,
+            pair: look.pair,
             width: Int32(cell.width))
     }
 }

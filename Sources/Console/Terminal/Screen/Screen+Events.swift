@@ -20,9 +20,10 @@ extension Screen {
         let timeout_ms = Self.pollTimeout(timeout, isPasting: isPasting)
         let readyCount = signals.whileUnblocked { poll(&sources, 3, timeout_ms) }
         // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
-        var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
+        var events = signals.pipe.drain().compactMap { respond(toSignal: Int32($0)) }
         if readyCount <= 0, events.isEmpty {
-            return isPasting && readyCount == 0 ? endPasteIfOverdue() : []
+            let hasTimedOut = readyCount == 0
+            return isPasting && hasTimedOut ? endPasteIfOverdue() : []
         }
 
         let hasInput = sources[0].revents != 0
@@ -57,12 +58,18 @@ extension Screen {
         guard let timeout else { return -1 }
         let (seconds, attoseconds) = timeout.components
         guard seconds >= 0 else { return 0 }
-        guard seconds < 1_000_000 else { return 1_000_000_000 }
+        // The wait is limited so that its milliseconds fit an `Int32`.
+        let maxSeconds: Int64 = 1_000_000
+        guard seconds < maxSeconds else { return Int32(maxSeconds * 1_000) }
         // Round up: if the wait ended too early, the caller would only wait again.
-        return Int32(seconds * 1_000 + (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
+        let attosecondsPerMillisecond: Int64 = 1_000_000_000_000_000
+        let fraction_ms = (attoseconds + attosecondsPerMillisecond - 1) / attosecondsPerMillisecond
+        return Int32(seconds * 1_000 + fraction_ms)
     }
 
-    private func event(of signal: Int32) -> InputEvent? {
+    /// Adapts the screen to a signal where that is necessary, and returns the event to report; nil for a resize that
+    /// has not changed the size.
+    private func respond(toSignal signal: Int32) -> InputEvent? {
         switch signal {
         case SIGWINCH: return refreshSize().map { .resize($0) }
         case SIGTSTP: return .suspend
@@ -73,6 +80,7 @@ extension Screen {
         }
     }
 
+    /// Reads from curses until no input is left. Each read gives a character (`OK`) or a key code (`KEY_CODE_YES`).
     private func decodePendingInput(into events: inout [InputEvent]) {
         var value: wint_t = 0
         while true {
@@ -80,8 +88,8 @@ extension Screen {
             if kind == OK {
                 if let event = decoder.character(UInt32(value)) { events.append(event) }
             } else if kind == KEY_CODE_YES {
-                let event =
-                    Int32(bitPattern: value) == KEY_MOUSE ? readMouseEvent() : decoder.code(Int32(bitPattern: value))
+                let keyCode = Int32(bitPattern: value)
+                let event = keyCode == KEY_MOUSE ? readMouseEvent() : decoder.code(keyCode)
                 if let event { events.append(event) }
             } else {
                 // No input is left. Curses has already waited for the rest of any sequence, so a pending Escape is a
@@ -92,6 +100,7 @@ extension Screen {
         }
     }
 
+    /// Fetches the mouse report that curses has announced; nil during a paste, or if it is about no known button.
     private func readMouseEvent() -> InputEvent? {
         var report = MEVENT()
         guard getmouse(&report) == OK, decoder.pasted == nil else { return nil }

@@ -49,10 +49,12 @@ package final class Screen {
 
     let waker: Waker
     let signals: Signals
+    /// The invisible curses window through which input is read.
     let inputPad: UnsafeMutablePointer<WINDOW>
     /// When the last input came.
     var lastInput = ContinuousClock.now
     var decoder = KeyDecoder()
+    /// The frame that is on the terminal; nil if the next frame must be drawn in full.
     var shown: Frame?
     var pairs: ColorPairs
     private let owner = pthread_self()
@@ -71,8 +73,8 @@ package final class Screen {
         pthread_sigmask(SIG_BLOCK, &set, nil)
     }
 
-    /// Unblocks the signals on this thread, for a process that has closed its screen but not ended yet: nothing else
-    /// handles them then.
+    /// Unblocks the signals on this thread. Call it if the process keeps running after it has closed its screen,
+    /// because the signals would otherwise stay pending.
     package static func unblockSignals() {
         var set = Signals.all
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
@@ -86,7 +88,7 @@ package final class Screen {
     /// - Throws: ``ScreenError`` if they are not a usable terminal, or if a system call fails.
     package init(options: Options = Options(), waker: Waker) throws(ScreenError) {
         precondition(Signals.areBlocked, "Screen.blockSignals() comes first")
-        let term = try Self.checkTerminal()
+        let term = try Self.loadTerminfoEntry()
         setlocale(LC_ALL, "")
         glyphs = GlyphSet.best(term: term, isUTF8: Self.isUTF8)
 
@@ -98,8 +100,10 @@ package final class Screen {
             signals.restore()
             throw error
         }
+        // Save the terminal's settings before curses changes them, so that they can be restored after a crash.
         var settings = termios()
         tcgetattr(STDIN_FILENO, &settings)
+        // Curses writes to its own copy of the terminal's descriptor, because standard output will go to the log.
         guard let file = fdopen(dup(streams.terminal), "w"), let screen = Self.startCurses(term, file),
             let pad = newpad(1, 1)
         else {
@@ -113,11 +117,12 @@ package final class Screen {
         // While mouse reporting is on, GNU screen 4.9 delays an Escape until the next key press, and the two are then
         // read as Alt with that key (findings/screen-holds-escape.sh). Every dialog needs Escape to close, so mouse
         // reporting stays off inside GNU screen.
-        let isInScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
-        hasMouse = options.hasMouse && !isInScreen && warren_capability("kmous") != nil
+        let isInGNUScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
+        hasMouse = options.hasMouse && !isInGNUScreen && warren_capability("kmous") != nil
         colorDepth = Self.startColors(limit: options.colorDepth)
         pairs = ColorPairs(depth: colorDepth)
         size = Size(columns: Int(warren_columns()), rows: Int(warren_lines()))
+        // The emergency restore must be ready before the streams and the input modes are changed.
         EmergencyRestore.prepare(
             streams: streams, output: fileno(file), settings: settings, sequence: TerminalSequences.leave(),
             message: options.trapMessage)
@@ -157,6 +162,7 @@ package final class Screen {
         Signals.ignoringKeyboardSignals { withoutScreen(work) }
     }
 
+    /// Gives the terminal back to the shell while `work` runs, and then takes it over and draws the last frame again.
     private func withoutScreen<Value>(_ work: () -> Value) -> Value {
         assertOpen()
         leaveTerminal()
@@ -182,13 +188,14 @@ package final class Screen {
     package func copy(_ text: String) -> CopyResult {
         assertOpen()
         let term = Self.variable("TERM") ?? ""
-        let isInScreen = Self.variable("STY")?.isEmpty == false
+        // GNU screen sets `STY` for the programs that it runs on this machine.
+        let isInGNUScreen = Self.variable("STY")?.isEmpty == false
         let lacksClipboard = ["linux", "dumb", "vt"].contains(where: term.hasPrefix)
         guard !lacksClipboard,
-            let bytes = TerminalSequences.copy(text, throughScreen: isInScreen)
+            let bytes = TerminalSequences.copy(text, throughScreen: isInGNUScreen)
         else { return .impossible }
         TerminalSequences.write(bytes, to: streams.terminal)
-        let isBehindRemoteMultiplexer = !isInScreen && ["tmux", "screen"].contains(where: term.hasPrefix)
+        let isBehindRemoteMultiplexer = !isInGNUScreen && ["tmux", "screen"].contains(where: term.hasPrefix)
         return isBehindRemoteMultiplexer ? .sentToMultiplexer : .sent
     }
 
@@ -210,13 +217,15 @@ package final class Screen {
     /// Takes over the terminal again after the process was stopped from outside and continued: the shell has changed
     /// the terminal in between.
     func retake() {
+        // Curses does not know of the stop, and sets the terminal up again only after `endwin()`.
         endwin()
         takeTerminal()
         refreshSize()
         redraw()
     }
 
-    /// Reads the terminal's size. Returns it if it has changed.
+    /// Reads the terminal's size, and resizes the screen if that has changed. Returns the new size; nil if it is
+    /// unchanged or cannot be read.
     @discardableResult
     func refreshSize() -> Size? {
         var columns = Int32()
@@ -241,6 +250,8 @@ package final class Screen {
         precondition(isOpen, "the screen is closed")
     }
 
+    /// Puts the terminal into full-screen mode with paste and mouse reports, and redirects the standard streams to the
+    /// log. The emergency restore is armed first, so that a crash halfway leaves a usable terminal.
     private func takeTerminal() {
         EmergencyRestore.arm(true)
         streams.apply()
@@ -250,6 +261,7 @@ package final class Screen {
         if hasMouse { TerminalSequences.write(TerminalSequences.wideMouseOn, to: streams.terminal) }
     }
 
+    /// Undoes ``takeTerminal()`` and shows the cursor, so that the shell or another program can use the terminal.
     private func leaveTerminal() {
         TerminalSequences.write(TerminalSequences.pasteOff, to: streams.terminal)
         if hasMouse { TerminalSequences.write(TerminalSequences.wideMouseOff, to: streams.terminal) }
@@ -266,10 +278,10 @@ package final class Screen {
         return [term, family + "-256color", family, "vt100"]
     }
 
-    /// Returns the name of the terminfo entry to use.
+    /// Loads the best terminfo entry for the terminal, and returns its name.
     ///
     /// - Throws: If the terminal cannot show a screen.
-    private static func checkTerminal() throws(ScreenError) -> String {
+    private static func loadTerminfoEntry() throws(ScreenError) -> String {
         if isatty(STDIN_FILENO) != 1 { throw .notATerminal(stream: "standard input") }
         if isatty(STDOUT_FILENO) != 1 { throw .notATerminal(stream: "standard output") }
         guard let value = getenv("TERM"), value.pointee != 0 else { throw .missingTerm }
@@ -279,7 +291,8 @@ package final class Screen {
         else {
             throw .unknownTerm(requestedTerm)
         }
-        if warren_capability("cup") == nil { throw .tooSimple(term) }
+        let canMoveCursor = warren_capability("cup") != nil
+        guard canMoveCursor else { throw .tooSimple(term) }
         let directTerm = ColorDepth.directTerm(
             for: term, colorTerm: variable("COLORTERM"), noColor: variable("NO_COLOR"))
         guard let directTerm else { return term }
@@ -303,6 +316,8 @@ package final class Screen {
 
     private static func variable(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
+    /// Turns on curses' colours, and returns the depth to use, which is at most `limit`. An explicit `limit` overrides
+    /// `NO_COLOR`.
     private static func startColors(limit: ColorDepth?) -> ColorDepth {
         guard has_colors() else { return .mono }
         start_color()
@@ -313,6 +328,8 @@ package final class Screen {
         return min(depth, limit ?? .direct)
     }
 
+    /// Makes curses report each key at once, without echo or line editing, as well as pastes and, with `hasMouse`, the
+    /// mouse.
     private static func startInput(_ pad: UnsafeMutablePointer<WINDOW>, hasMouse: Bool) {
         raw()
         noecho()
@@ -325,10 +342,12 @@ package final class Screen {
         define_key("\u{1B}[200~", KeyDecoder.pasteStart)
         define_key("\u{1B}[201~", KeyDecoder.pasteEnd)
         if hasMouse {
+            // Report a press at once, instead of waiting to see whether it becomes a click.
             mouseinterval(0)
             mousemask(mmask_t(warren_all_mouse_events), nil)
         }
         leaveok(warren_stdscr(), false)
+        // Save these settings, so that curses returns to them whenever the screen takes the terminal again.
         def_prog_mode()
     }
 }

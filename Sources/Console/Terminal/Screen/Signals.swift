@@ -1,7 +1,7 @@
 import CWarrenNcurses
 import WarrenPOSIX
 
-/// The signals a screen takes as events.
+/// The signals that a screen receives as events.
 ///
 /// All threads block them. Only the screen's thread unblocks them, and only while it waits. The handler then writes the
 /// signal's number to a pipe. This way a signal never interrupts any other system call.
@@ -30,8 +30,8 @@ final class Signals {
         while var former = formerActions.popLast() { warren_restore_signal(former.signal, &former.action) }
     }
 
-    /// Unblocks the signals while `wait` runs, which must poll the pipe. Signals that were pending are written to the
-    /// pipe first.
+    /// Unblocks the signals while `wait` runs. `wait` must poll the pipe, to which any pending signals are written as
+    /// soon as they are unblocked.
     func whileUnblocked<Value>(_ wait: () -> Value) -> Value {
         Screen.unblockSignals()
         defer { Screen.blockSignals() }
@@ -78,13 +78,14 @@ final class Signals {
 
     /// Stops the process and its job, as the terminal does for ctrl-z. Returns when the process continues.
     static func stop() {
-        var handler = sigaction()
-        warren_default_signal(SIGTSTP, &handler)
-        defer { warren_restore_signal(SIGTSTP, &handler) }
-        var stop = mask(of: [SIGTSTP])
+        // The screen's own handler would only report the signal. It is the default action that stops the process.
+        var formerAction = sigaction()
+        warren_default_signal(SIGTSTP, &formerAction)
+        defer { warren_restore_signal(SIGTSTP, &formerAction) }
+        var stopMask = mask(of: [SIGTSTP])
         kill(0, SIGTSTP)
         // All threads block the signal, so it is pending. Unblocking it on this thread stops the whole process.
-        pthread_sigmask(SIG_UNBLOCK, &stop, nil)
-        pthread_sigmask(SIG_BLOCK, &stop, nil)
+        pthread_sigmask(SIG_UNBLOCK, &stopMask, nil)
+        pthread_sigmask(SIG_BLOCK, &stopMask, nil)
     }
 }

@@ -5,6 +5,7 @@ import WarrenPOSIX
 struct StreamRedirection {
     /// A duplicate of the original standard output, through which the screen still reaches the terminal.
     let terminal: Int32
+    /// A duplicate of the original standard error.
     private let errors: Int32
     private let log: Int32
 
@@ -12,6 +13,7 @@ struct StreamRedirection {
     init(logPath: String?) throws(ScreenError) {
         log = open(logPath ?? "/dev/null", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         if log < 0 { throw .system(call: "open(\(logPath ?? "/dev/null"))", code: errno) }
+        // The duplicates get numbers from 3 on, so that they cannot take the place of a standard stream.
         terminal = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)
         errors = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3)
         if terminal < 0 || errors < 0 {

@@ -22,8 +22,9 @@ enum TerminalSequences {
     /// reset text attributes and the keypad, show the cursor, and leave the alternate screen.
     static func leave() -> [UInt8] {
         var bytes = pasteOff
-        if capability("kmous") != nil {
-            for mode in [1000, 1002, 1003, 1006] { bytes += Array("\u{1B}[?\(mode)l".utf8) }
+        let supportsMouse = capability("kmous") != nil
+        if supportsMouse {
+            for mouseMode in [1000, 1002, 1003, 1006] { bytes += Array("\u{1B}[?\(mouseMode)l".utf8) }
         }
         for name in ["sgr0", "op", "cnorm", "rmkx", "rmcup"] { bytes += capability(name) ?? [] }
         return bytes + Array("\r\n".utf8)
@@ -65,6 +66,7 @@ enum TerminalSequences {
         return withoutPadding(Array(String(cString: value).utf8))
     }
 
+    /// Removes each `$<…>` from a terminfo string. Such padding asks for a delay, and is not meant to be sent.
     static func withoutPadding(_ bytes: [UInt8]) -> [UInt8] {
         var result: [UInt8] = []
         var rest = bytes[...]

@@ -23,17 +23,18 @@ package struct DialogBox: Hashable, Sendable {
         let top = area.row
         let right = area.endColumn - 1
         let bottom = area.endRow - 1
-        let inside = area.columns - 2
-        frame.fill(Rect(column: left + 1, row: top, columns: inside, rows: 1), with: "─", style: style)
-        frame.fill(Rect(column: left + 1, row: bottom, columns: inside, rows: 1), with: "─", style: style)
+        let innerWidth = area.columns - 2
+        frame.fill(Rect(column: left + 1, row: top, columns: innerWidth, rows: 1), with: "─", style: style)
+        frame.fill(Rect(column: left + 1, row: bottom, columns: innerWidth, rows: 1), with: "─", style: style)
         frame.fill(Rect(column: left, row: top + 1, columns: 1, rows: area.rows - 2), with: "│", style: style)
         frame.fill(Rect(column: right, row: top + 1, columns: 1, rows: area.rows - 2), with: "│", style: style)
         for (corner, column, row) in [("╭", left, top), ("╮", right, top), ("╰", left, bottom), ("╯", right, bottom)] {
             frame.put(corner, column: column, row: row, style: style)
         }
-        if inside >= 3, !title.isEmpty {
-            let text = " " + TextWidth.cutMiddle(title, inside - 2) + " "
-            frame.put(text, column: left + 1, row: top, style: titleStyle, width: inside)
+        // The title needs room for at least one character, with a space on each side.
+        if innerWidth >= 3, !title.isEmpty {
+            let text = " " + TextWidth.cutMiddle(title, innerWidth - 2) + " "
+            frame.put(text, column: left + 1, row: top, style: titleStyle, width: innerWidth)
         }
         return area.inset(columns: 2, rows: 1)
     }

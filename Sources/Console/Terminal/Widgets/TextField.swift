@@ -1,4 +1,4 @@
-/// A text being typed: one line, unless it ``takesLines``.
+/// An editable text with a cursor. It has one line, unless ``takesLines`` is set.
 package struct TextField: Hashable, Sendable {
     package var text: String { String(characters) }
     /// The place of the cursor, in characters from the start.
@@ -72,17 +72,20 @@ package struct TextField: Hashable, Sendable {
         let fields = textLines.map { line in
             var field = self
             field.characters = line.map { $0 == "\t" ? " " : $0 }
-            field.cursor = (line.startIndex...line.endIndex).contains(cursor) ? cursor - line.startIndex : 0
+            // A slice keeps the indices of `characters`, so they can be compared with the cursor.
+            let hasCursor = (line.startIndex...line.endIndex).contains(cursor)
+            field.cursor = hasCursor ? cursor - line.startIndex : 0
             return field
         }
         return (fields, characters[..<cursor].count { $0 == "\n" })
     }
 
-    private mutating func moveToLine(_ place: Int) {
+    /// Moves the cursor to the same column of another line, or to that line's end if it is shorter.
+    private mutating func moveToLine(_ targetIndex: Int) {
         let (allLines, currentIndex) = lines
         // Each earlier line is followed by a newline.
-        let lineStart = allLines[..<place].reduce(0) { $0 + $1.characters.count + 1 }
-        let column = min(allLines[currentIndex].cursor, allLines[place].characters.count)
+        let lineStart = allLines[..<targetIndex].reduce(0) { $0 + $1.characters.count + 1 }
+        let column = min(allLines[currentIndex].cursor, allLines[targetIndex].characters.count)
         cursor = lineStart + column
     }
 
@@ -93,17 +96,18 @@ package struct TextField: Hashable, Sendable {
     ) {
         guard width > 0 else { return }
         let letters = characters.map(String.init)
-        var start = 0
+        var firstVisible = 0
         var widthBeforeCursor = letters[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
-        while widthBeforeCursor >= width, start < cursor {
-            widthBeforeCursor -= TextWidth.of(letters[start])
-            start += 1
+        while widthBeforeCursor >= width, firstVisible < cursor {
+            widthBeforeCursor -= TextWidth.of(letters[firstVisible])
+            firstVisible += 1
         }
         frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
-        frame.put(letters[start...].joined(), column: column, row: row, style: style, width: width)
+        frame.put(letters[firstVisible...].joined(), column: column, row: row, style: style, width: width)
         if hasFocus { frame.cursor = Frame.Cursor(column: Rect.clamped(column) + widthBeforeCursor, row: row) }
     }
 
+    /// The index at which the word before the cursor begins. Spaces between that word and the cursor are skipped.
     private var wordStart: Int {
         var start = cursor
         while start > 0, characters[start - 1] == " " { start -= 1 }
