@@ -52,7 +52,7 @@ package struct Diagnosis: Sendable {
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
     package mutating func record(_ reading: Reading, at now: Seconds) { observations.record(reading, at: now) }
 
-    /// Applies every rule, and begins and ends problems.
+    /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
         let facts = Facts(
             observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience, now: now,
@@ -64,7 +64,9 @@ package struct Diagnosis: Sendable {
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 
-    /// Drops each general symptom that another problem of the same queue explains, even if that problem is clearing.
+    /// Drops each general symptom (see ``Problem/Kind/isGeneral``) that has only the severity `info`, or that another
+    /// problem of the same queue explains. A problem that was found recently still explains it, even if its rule does
+    /// not find it now.
     private static func withoutExplainedSymptoms(_ detections: [Detection], _ facts: Facts) -> [Detection] {
         var explainedKeys: Set<Problem.Key> = []
         func markSymptomsExplained(_ kind: Problem.Kind, of objects: [BrokerObject]) {

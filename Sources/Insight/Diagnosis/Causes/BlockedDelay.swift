@@ -12,6 +12,7 @@ struct BlockedDelay: ProblemRule {
     let blockedSeconds: Seconds
     /// How long messages used to wait; nil if none was seen to leave.
     let usualSeconds: Seconds?
+    /// The names of the queues to which the expired messages are dead-lettered.
     let targets: [String]
 
     static func find(in facts: Facts) -> [Detection] {
@@ -25,7 +26,10 @@ struct BlockedDelay: ProblemRule {
     }
 
     var summary: String {
-        "a first message with a long TTL \(usualSeconds == nil ? "may hold" : "holds") back \((ready - 1).counting("message")): none has left for \(blockedSeconds.asAge)"
+        let holds = usualSeconds == nil ? "may hold" : "holds"
+        let messagesBehind = (ready - 1).counting("message")
+        return
+            "a first message with a long TTL \(holds) back \(messagesBehind): none has left for \(blockedSeconds.asAge)"
     }
 
     var evidence: [String] {

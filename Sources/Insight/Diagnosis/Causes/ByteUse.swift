@@ -4,8 +4,8 @@ import WarrenManagementModel
 /// An estimate of what is using the memory or disk space of a node that is running short, and of how to free it.
 ///
 /// The broker reports neither the disk use of a queue nor the memory of a connection, so sizes are estimated from
-/// figures that are polled anyway. The bytes under investigation are the growth in use, but at least `minBytes` and,
-/// for memory, `minMemoryShare` of the total. The largest holder is named if it accounts for enough of them.
+/// figures that are polled anyway. The estimate tries to account for the growth in use, but for no less than `minBytes`
+/// and, for memory, `minMemoryShare` of the total. The largest holder is blamed if it has at least `minShare` of that.
 struct ByteUse: Sendable {
     enum Resource: Sendable { case memory, disk }
 
@@ -44,25 +44,26 @@ struct ByteUse: Sendable {
     let hasQuorumQueues: Bool
     private let limitRemedy: Remedy
 
+    /// Estimates the bytes of each possible holder on a node, and blames the largest if it is large enough.
     /// - Parameter grown: By how many bytes the use has grown.
     init(_ resource: Resource, on node: String, grown: Int, _ facts: Facts) {
         let record = facts.observed.resources[node]
         let memory = resource == .memory ? Double(record?.latest.memory?.level ?? 0) : 0
         let bytesToExplain = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
-        let threshold = Self.minShare * bytesToExplain
+        let minBytesToBlame = Self.minShare * bytesToExplain
 
         let queuesOnNode = facts.queues(on: node)
         let nonStreams = queuesOnNode.filter { $0.record.type != .stream }
-        let queuesCandidate = Self.queues(nonStreams, resource, worthPurgingFrom: threshold)
+        let queuesCandidate = Self.candidate(forQueues: nonStreams, resource, worthPurgingFrom: minBytesToBlame)
         let bytesInQueues = queuesCandidate?.bytes ?? 0
         let logCandidate = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
         let isMostlyInLog = (logCandidate?.bytes ?? 0) >= Self.logMargin * bytesInQueues
 
         var candidates = Self.candidates(for: resource, on: node, queues: queuesOnNode, facts)
         if let queuesCandidate, !isMostlyInLog { candidates.append(queuesCandidate) }
-        let largest = candidates.filter { $0.bytes >= threshold }.max { $0.bytes < $1.bytes }
+        let largest = candidates.filter { $0.bytes >= minBytesToBlame }.max { $0.bytes < $1.bytes }
         // The write-ahead log is blamed only if nothing else is large enough.
-        let fallback = logCandidate.flatMap { $0.bytes >= threshold ? $0 : nil }
+        let fallback = logCandidate.flatMap { $0.bytes >= minBytesToBlame ? $0 : nil }
         let culprit = facts.findsCauses ? (largest ?? fallback) : nil
 
         self.resource = resource
@@ -75,6 +76,8 @@ struct ByteUse: Sendable {
         limitRemedy = Self.limitRemedy(for: resource, facts)
     }
 
+    /// Whether every queue has been read. Some are missing if there are so many that only the suspicious ones are read,
+    /// or if the user has no access to a vhost.
     private static func knowsAllQueues(_ facts: Facts) -> Bool {
         !facts.observed.isScreened && facts.has(.queues)
             && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
@@ -93,9 +96,11 @@ struct ByteUse: Sendable {
 
     // MARK: Estimates
 
-    private static func queues(_ queues: [QueueFacts], _ resource: Resource, worthPurgingFrom minPurgeBytes: Double)
-        -> Candidate?
-    {
+    /// All these queues as one holder, with the sum of their bytes; nil if there are no queues. A purge is suggested
+    /// only if the largest queue has at least `minPurgeBytes`.
+    private static func candidate(
+        forQueues queues: [QueueFacts], _ resource: Resource, worthPurgingFrom minPurgeBytes: Double
+    ) -> Candidate? {
         func bytes(_ queue: QueueFacts) -> Double {
             let bodyBytes = Double(queue.record.info?.messageBytes.asCount ?? 0)
             let reportedMemory = Double(queue.record.info?.memory.asCount ?? 0)
@@ -110,6 +115,7 @@ struct ByteUse: Sendable {
         return (holder, queues.map(bytes).reduce(0, +))
     }
 
+    /// The open transactions on a node, each with an estimate of the bytes of its uncommitted messages.
     private static func transactions(on node: String, _ facts: Facts) -> [Candidate] {
         facts.observed.uncommitted.keys.sorted().compactMap { name in
             guard let channel = facts.observed.channels[name], channel.info.node == node,
@@ -119,14 +125,16 @@ struct ByteUse: Sendable {
             let uncommittedCount = channel.info.messagesUncommitted.asCount
             // Estimate the uncommitted share of the connection's received bytes. The channel's publish count excludes
             // those messages, because RabbitMQ counts a publish only when it is committed.
-            let share =
-                Double(uncommittedCount) / Double(max(1, uncommittedCount + (channel.history.last?.published ?? 0)))
+            let committedCount = channel.history.last?.published ?? 0
+            let share = Double(uncommittedCount) / Double(max(1, uncommittedCount + committedCount))
             return (.transaction(client, messages: uncommittedCount), share * Double(receivedBytes))
         }
     }
 
     /// The consumers with automatic acks that read too slowly, each with the bytes that wait for it in the node.
-    private static func slowReaders(on node: String, _ sizes: [ExactName: Double], _ facts: Facts) -> [Candidate] {
+    private static func slowReaders(on node: String, _ meanSizeByVhost: [ExactName: Double], _ facts: Facts)
+        -> [Candidate]
+    {
         facts.queues.flatMap { queue in
             (queue.record.consumers ?? []).filter { $0.ackRequired == false }.compactMap { consumer -> Candidate? in
                 guard let client = facts.client(of: consumer.channelDetails, in: queue.id.vhost),
@@ -137,16 +145,18 @@ struct ByteUse: Sendable {
                     let deliveryCount = facts.observed.channels[channelName]?.history.last?.delivered
                 else { return nil }
                 // Whatever has been delivered but not yet sent over the socket is still in the node's memory.
-                let deliveredBytes = Double(deliveryCount) * sizes[queue.id.vhost.exact, default: 0]
+                let deliveredBytes = Double(deliveryCount) * meanSizeByVhost[queue.id.vhost.exact, default: 0]
                 let unsentBytes = deliveredBytes - Double(connection.sent?.value ?? 0)
                 return (.slowReader(client, queue: queue.id), unsentBytes)
             }
         }
     }
 
-    private static func streams(_ queues: [QueueFacts], _ sizes: [ExactName: Double]) -> [Candidate] {
-        queues.filter { $0.record.type == .stream }.map {
-            (.stream($0.id), Double($0.latest.total) * sizes[$0.id.vhost.exact, default: 0])
+    /// The streams among these queues, each with its size as estimated from its number of messages.
+    private static func streams(_ queues: [QueueFacts], _ meanSizeByVhost: [ExactName: Double]) -> [Candidate] {
+        queues.filter { $0.record.type == .stream }.map { stream in
+            let estimatedBytes = Double(stream.latest.total) * meanSizeByVhost[stream.id.vhost.exact, default: 0]
+            return (.stream(stream.id), estimatedBytes)
         }
     }
 
@@ -167,6 +177,7 @@ struct ByteUse: Sendable {
         }
     }
 
+    /// What holds the bytes, as a clause for the end of the problem's summary.
     var clause: String {
         switch holder {
         case .queues(let largest, _, _)?: "queues hold \(Figures.wholeBytes(heldBytes)); the largest is \(largest.name)"
@@ -213,11 +224,14 @@ struct ByteUse: Sendable {
 
     /// The suggested fixes, starting with those that lose no messages.
     var remedies: [Remedy] {
-        let purge = queueBytes.map { Remedy("Queues hold only \(Figures.wholeBytes($0)), so purging will not help.") }
-        return [limitRemedy] + ownRemedies + [purge].compactMap { $0 }
+        var remedies = [limitRemedy] + remediesForHolder
+        if let queueBytes {
+            remedies.append(Remedy("Queues hold only \(Figures.wholeBytes(queueBytes)), so purging will not help."))
+        }
+        return remedies
     }
 
-    private var ownRemedies: [Remedy] {
+    private var remediesForHolder: [Remedy] {
         switch holder {
         case .queues(_, _, isWorthPurging: false)?:
             [
@@ -298,8 +312,8 @@ extension Facts {
         }
         return Dictionary(
             uniqueKeysWithValues: receivedBytes.map { vhost, bytes in
-                let publishCount = channels(in: vhost.wrappedValue).reduce(0) {
-                    $0 + Double($1.history.last?.published ?? 0)
+                let publishCount = channels(in: vhost.wrappedValue).reduce(0) { sum, channel in
+                    sum + Double(channel.history.last?.published ?? 0)
                 }
                 return (vhost, bytes / max(publishCount, streamMessages[vhost] ?? 0, 1))
             })

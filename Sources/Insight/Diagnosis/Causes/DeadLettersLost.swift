@@ -13,6 +13,7 @@ struct DeadLettersLost: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let rejected = queue.disappearingSymptom?.rejected else { return nil }
+            // A few rejections in an otherwise healthy queue without a dead-letter exchange are probably deliberate.
             return Self(rejected: rejected).detection(
                 rejected.isDeliberate ? .info : .critical, queue.object,
                 with: rejected.fate.objects(in: queue.id.vhost),

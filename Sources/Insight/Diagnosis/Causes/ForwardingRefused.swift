@@ -27,12 +27,15 @@ struct ForwardingRefused: ProblemRule {
             else { return nil }
             let source = facts.source(of: forwarder)
             let siblings = (facts.targets(of: forwarder) ?? []).filter { $0 != queue.id }
+
             let cause = Self(
                 limit: limit, forwarder: forwarder, siblings: siblings.map(\.name),
-                deliveryLimit: source.flatMap(droppingLimit))
-            let others = [forwarder.object, source?.object].compactMap { $0 } + siblings.map(BrokerObject.queue)
+                deliveryLimit: source.flatMap(droppingDeliveryLimit))
+            let relatedObjects =
+                [forwarder.object, source?.object].compactMap { $0 } + siblings.map(BrokerObject.queue)
+            let losesMessages = cause.deliveryLimit != nil
             return cause.detection(
-                cause.deliveryLimit == nil ? .warning : .critical, queue.object, with: others, lasted: fullFor,
+                losesMessages ? .critical : .warning, queue.object, with: relatedObjects, lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
     }
@@ -49,9 +52,9 @@ struct ForwardingRefused: ProblemRule {
         return source.history.map(\.redelivered).change(over: facts.patience) > 0
     }
 
-    /// The delivery limit at which the source drops a requeued message; nil if it does not. Since RabbitMQ 4.3, a
-    /// requeue by a forwarder does not count as a failed delivery.
-    private static func droppingLimit(of source: QueueFacts) -> Int? {
+    /// The delivery limit at which a forwarder's source queue drops a requeued message; nil if it never does. It keeps
+    /// the message if it can dead-letter it, and since RabbitMQ 4.3 a forwarder's requeue is not a failed delivery.
+    private static func droppingDeliveryLimit(of source: QueueFacts) -> Int? {
         let broker = source.facts.observed.capabilities
         guard !broker.isAtLeast(4, 3), source.deadLetterFate.isLost else { return nil }
         return source.rules.deliveryLimit(on: broker)

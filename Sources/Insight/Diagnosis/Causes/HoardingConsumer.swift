@@ -11,6 +11,7 @@ struct HoardingConsumer: ProblemRule {
     let client: Client?
     let held: Int
     let acksPerSecond: Double
+    /// The number of the queue's other consumers.
     let others: Int
     let heldByOthers: Int
 
@@ -27,7 +28,9 @@ struct HoardingConsumer: ProblemRule {
     var clients: [Client] { client.map { [$0] } ?? [] }
 
     var summary: String {
-        "\(client?.name ?? "one consumer") holds \(held.counting("message")) because it has no prefetch limit, while \(others.counting("other")) \(others == 1 ? "is" : "are") idle"
+        let name = client?.name ?? "one consumer"
+        let othersAreIdle = "\(others.counting("other")) \(others == 1 ? "is" : "are") idle"
+        return "\(name) holds \(held.counting("message")) because it has no prefetch limit, while \(othersAreIdle)"
     }
 
     var evidence: [String] {

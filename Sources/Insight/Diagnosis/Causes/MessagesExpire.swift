@@ -17,6 +17,7 @@ struct MessagesExpire: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
+            // Messages can also leave unread for other reasons, so require signs that they expire.
             let expiry = queue.disappearingSymptom?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
             // If a delay queue's dead letters cannot be routed, its messages will be lost when they expire. Report that
@@ -48,14 +49,16 @@ struct MessagesExpire: ProblemRule {
     }
 
     var evidence: [String] {
-        [
-            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : "; the rest are no longer in the queue.")",
+        let ending = perSecond == nil ? "." : "; the rest are no longer in the queue."
+        return [
+            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)",
             ttlSeconds.map { "Its message TTL is \($0.asAge)." }
                 ?? "It is a delay queue, whose messages have their own expiration.",
         ]
     }
 
     var remedies: [Remedy] {
+        // A queue that delivers nothing may be a delay queue, which needs a working dead-letter route, not consumers.
         let onlyNeedsRoute = fate.isBroken && outPerSecond == 0
         let consumerRemedy = onlyNeedsRoute ? nil : Remedy("Add consumers, or give the messages more time.")
         return [consumerRemedy, fate.remedy].compactMap { $0 }

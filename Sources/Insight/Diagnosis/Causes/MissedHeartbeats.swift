@@ -29,11 +29,14 @@ struct MissedHeartbeats: ProblemRule {
         }
     }
 
+    /// Nil unless the queue finishes nothing, and its messages are redelivered at a pace that fits the heartbeat
+    /// timeout of its consumer's connection.
     init?(_ queue: QueueFacts) {
         guard let standstill = queue.waitingSymptom?.standstill, let heartbeat = queue.record.lastConnection?.heartbeat,
-            heartbeat > 0,
-            ConsumerTimeout(queue) == nil
+            heartbeat > 0
         else { return nil }
+        // The consumer timeout also causes redeliveries, and has its own rule.
+        guard ConsumerTimeout(queue) == nil else { return nil }
         let history = queue.history
         let mostHeld = history.values(from: standstill.seconds).map(\.unacked).max() ?? 0
         let redeliveries = standstill.redeliveries(in: queue)
@@ -49,9 +52,8 @@ struct MissedHeartbeats: ProblemRule {
         // If a client has held a message for longer than a silent connection can last, it must have sent heartbeats, so
         // it disconnects for another reason.
         let longestAttempt = Self.longestAttempt(in: queue, within: standstill.seconds)
-        guard longestAttempt <= Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime else {
-            return nil
-        }
+        let maxSilence = Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime
+        guard longestAttempt <= maxSilence else { return nil }
         // The broker would have closed the connection, so no current consumer can be older than the standstill.
         let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
         let showsProblem = isLongEnough && hasReconnected
@@ -64,23 +66,23 @@ struct MissedHeartbeats: ProblemRule {
         ready = queue.latest.ready
     }
 
-    /// The longest recent time in which the queue had unacked messages without a break.
+    /// The longest stretch in which the queue had unacked messages without a break, among those that reach into the
+    /// last `seconds`.
     private static func longestHold(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
         let history = queue.history
-        let heldRows = history.map { $0.unacked > 0 }.rows.filter {
-            $0.value && $0.until > history.end - seconds
-        }
+        let hasUnacked = history.map { $0.unacked > 0 }
+        let heldRows = hasUnacked.rows.filter { $0.value && $0.until > history.end - seconds }
         return heldRows.map { $0.until - $0.time }.max() ?? 0
     }
 
-    /// The longest recent time for which a consumer held one delivery.
+    /// The longest stretch for which a consumer held one delivery, among those that reach into the last `seconds`.
     private static func longestAttempt(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
         let history = queue.history
-        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count.
+        // A timeline starts a new row whenever its value changes. So each row is either one attempt, with unacked
+        // messages and an unchanged redelivery count, or an idle time.
         let idle = -1
-        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : idle }.rows.filter {
-            $0.value > idle && $0.until > history.end - seconds
-        }
+        let attemptNumbers = history.map { $0.unacked > 0 ? $0.redelivered : idle }
+        let attemptRows = attemptNumbers.rows.filter { $0.value > idle && $0.until > history.end - seconds }
         return attemptRows.map { $0.until - $0.time }.max() ?? 0
     }
 

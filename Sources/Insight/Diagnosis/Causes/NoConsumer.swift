@@ -12,7 +12,8 @@ struct NoConsumer: ProblemRule {
 
     let ready: Int
     let growthPerSecond: Double
-    let secondsAlone: Seconds
+    /// For how long the queue has been without an active consumer and has finished nothing.
+    let unattendedSeconds: Seconds
     let wasConsumed: Bool
     /// Whether the queue looks like a delay queue for messages with per-message TTLs: it never had a consumer, and has
     /// a dead-letter exchange but no TTL of its own.
@@ -30,25 +31,28 @@ struct NoConsumer: ProblemRule {
         facts.queues.compactMap { queue in
             guard let standstill = queue.waitingSymptom?.standstill else { return nil }
             guard hasNoReader(queue, facts) else { return nil }
-            let secondsAlone =
+            let unattendedSeconds =
                 queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
-            let isGrowing = queue.ready.growth(over: min(secondsAlone, facts.periods.trend)) != nil
+            let isGrowing = queue.ready.growth(over: min(unattendedSeconds, facts.periods.trend)) != nil
             // Only one policy applies to a queue. If another policy outranks the one with the dead-letter exchange, a
             // delay queue stops passing its messages on.
             let isDisplaced =
                 !queue.wasConsumed && queue.rules.deadLetterExchange == nil && queue.deadLetterFate.isBroken
             return Self(
                 ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0,
-                secondsAlone: secondsAlone,
+                unattendedSeconds: unattendedSeconds,
                 wasConsumed: queue.wasConsumed, mayBeDelayQueue: queue.mayBeDelayQueue,
                 displacement: isDisplaced ? queue.deadLetterFate : nil,
                 inactiveConsumers: queue.record.consumerCount ?? 0, holdsResults: queue.holdsResults,
                 hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast
             ).detection(
-                standstill.isAlarm ? .warning : .info, queue.object, lasted: secondsAlone, chart: (.ready, queue.ready))
+                standstill.isAlarm ? .warning : .info, queue.object, lasted: unattendedSeconds,
+                chart: (.ready, queue.ready))
         }
     }
 
+    /// Whether nobody takes the queue's messages: all its consumers are inactive, or it has had neither a consumer nor
+    /// a polling client for long enough.
     private static func hasNoReader(_ queue: QueueFacts, _ facts: Facts) -> Bool {
         if queue.hasConsumers { return queue.hasOnlyInactiveConsumers }
         // Require a time without consumers and without deliveries. Consumers that keep reconnecting and finish
@@ -63,11 +67,11 @@ struct NoConsumer: ProblemRule {
     var summary: String {
         let backlog = "\(ready.grouped) ready" + (growthPerSecond > 0 ? ", \(growthPerSecond.asGrowth)/min" : "")
         if inactiveConsumers > 0 {
-            return
-                "none of its consumers is active, and nothing has been finished for \(secondsAlone.asAge): \(backlog)"
+            let age = unattendedSeconds.asAge
+            return "none of its consumers is active, and nothing has been finished for \(age): \(backlog)"
         }
         if holdsResults { return "task results pile up, because their caller does not read them: \(backlog)" }
-        if wasConsumed { return "its consumers have been gone for \(secondsAlone.asAge): \(backlog)" }
+        if wasConsumed { return "its consumers have been gone for \(unattendedSeconds.asAge): \(backlog)" }
         if let displacement { return "no messages leave it: \(displacement.clause); \(backlog)" }
         if mayBeDelayQueue {
             return
@@ -86,7 +90,7 @@ struct NoConsumer: ProblemRule {
             ]
         }
         return [
-            "It has had no consumer and no delivery for \(secondsAlone.asAge).",
+            "It has had no consumer and no delivery for \(unattendedSeconds.asAge).",
             wasConsumed
                 ? "Before that, consumers took its messages."
                 : "The broker has no record of a consumer since it last started.",
@@ -135,7 +139,8 @@ extension QueueFacts {
         guard rules.expires != nil, let pattern = NamePattern(id.name), pattern.isRandom, pattern.text == "*" else {
             return false
         }
-        return facts.frameworkExchanges[id.vhost.exact]?.contains { Purpose.resultsMarker.matches($0.info.name) }
-            == true
+        // The name alone proves little, so also require one of Celery's exchanges in the vhost.
+        guard let exchanges = facts.frameworkExchanges[id.vhost.exact] else { return false }
+        return exchanges.contains { Purpose.resultsMarker.matches($0.info.name) }
     }
 }

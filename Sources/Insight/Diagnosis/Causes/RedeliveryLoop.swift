@@ -24,10 +24,12 @@ struct RedeliveryLoop: ProblemRule {
     let isCrashing: Bool
     /// The shovel or link that consumes the queue, if any.
     let forwarder: Forwarder?
+    /// The client of the queue's only consumer; empty if there are several, because any of them may be at fault.
     let clients: [Client]
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
+            // Leave the redeliveries to `MissedHeartbeats` if that more specific cause explains them.
             guard let loop = queue.repeatingSymptom?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
             let clients = queue.consumers.compactMap(\.client)
             // More consumers have subscribed recently than the queue has now, so some must have left again.
@@ -38,6 +40,8 @@ struct RedeliveryLoop: ProblemRule {
                 isCrashing: isCrashing,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
+            // Include the users of crashing consumers, so that their connection churn is shown as an effect of the
+            // loop.
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
             return cause.detection(
                 loop.isLoop ? .warning : .info, queue.object, with: users, lasted: loop.seconds,
@@ -50,9 +54,8 @@ struct RedeliveryLoop: ProblemRule {
             return
                 "\(redeliveriesPerSecond.perSecond) are redelivered (\(period.asAverage)): a message may be in a redelivery loop"
         }
-        return isCrashing
-            ? "its consumer keeps crashing on a message: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
-            : "a message is requeued over and over: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
+        let cause = isCrashing ? "its consumer keeps crashing on a message" : "a message is requeued over and over"
+        return "\(cause): a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
     }
 
     var size: Double { redeliveriesPerSecond }

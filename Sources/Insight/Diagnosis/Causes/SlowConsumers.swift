@@ -43,8 +43,9 @@ struct SlowConsumers: ProblemRule {
             return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
         let growth = overflowPerSecond == nil ? ", \(recentGrowth.asGrowth)/min" : ""
-        let rates = outPerSecond.map {
-            "; they take \(Figures.rate($0)) of \(($0 + size).perSecond) (\(period.asAverage))"
+        let rates = outPerSecond.map { consumeRate in
+            let arrivalRate = consumeRate + size
+            return "; they take \(Figures.rate(consumeRate)) of \(arrivalRate.perSecond) (\(period.asAverage))"
         }
         return "consumers are slower than publishers: \(ready.grouped) ready\(growth)\(rates ?? "")"
     }
@@ -62,11 +63,10 @@ struct SlowConsumers: ProblemRule {
         let growth =
             overflowPerSecond == nil
             ? "continuously, by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"
-        return ["The backlog has grown \(growth)."]
-            + [
-                outPerSecond.map { "\(who) \($0.perSecond) (\(period.asAverage))." }
-                    ?? "The broker does not report deliveries to its consumers."
-            ]
+        let consumption =
+            outPerSecond.map { "\(who) \($0.perSecond) (\(period.asAverage))." }
+            ?? "The broker does not report deliveries to its consumers."
+        return ["The backlog has grown \(growth).", consumption]
     }
 
     var outlook: String? {
@@ -100,6 +100,8 @@ extension QueueFacts {
     fileprivate var starved: Int? {
         let lowPriorityCount = record.lowerPriorityCounts
         let waitedFor = min(lowPriorityCount.notFallenFor, lowPriorityCount.duration { $0 > 0 })
+        // The messages must have waited for `patience` (a minute by default), or throughout a shorter history. A wait
+        // that is shorter than the lag of the broker's figures proves nothing.
         let minWait = max(facts.lag, min(lowPriorityCount.span, facts.patience))
         return waitedFor >= minWait ? lowPriorityCount.last : nil
     }

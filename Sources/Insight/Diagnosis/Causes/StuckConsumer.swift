@@ -18,6 +18,7 @@ struct StuckConsumer: ProblemRule {
     let consumers: Int
     let ready: Int
     let acksPerSecond: Double
+    /// How long the queue's consumers have usually held a message before they acknowledged it.
     let usualSeconds: Seconds
     /// Whether the stall may be one long job, which would start again if the connection were closed.
     let mayBeLongJob: Bool
@@ -27,6 +28,7 @@ struct StuckConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
+            // A stall that is close to the consumer timeout is reported by `ConsumerTimeout` instead.
             guard let holders = queue.waitingSymptom?.holders, let longestStall = holders.map(\.seconds).max(),
                 ConsumerTimeout(queue) == nil
             else { return nil }
@@ -34,7 +36,7 @@ struct StuckConsumer: ProblemRule {
             let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
             // Chart the acks of the stalled consumer's channel if its history covers the stall, or else those of the
             // queue.
-            let acks = firstHolder.consumer?.channel?.map(\.settled).longer(than: longestStall) ?? queue.settled
+            let acks = firstHolder.consumer?.channel?.map(\.settled).ifCovering(longestStall) ?? queue.settled
             return Self(
                 holders: holders, consumers: max(queue.consumers.count, holders.count), ready: queue.latest.ready,
                 acksPerSecond: queue.settled.rate(over: facts.patience), usualSeconds: queue.usualHold,
@@ -59,8 +61,9 @@ struct StuckConsumer: ProblemRule {
                 + backlog
         }
         let others = consumers == 2 ? "; the other consumer is working" : "; the other \(consumers - 1) are working"
-        return "\(silence) \(holders[0].client?.name ?? "its consumer"), which holds \(held.counting("message"))"
-            + (consumers > 1 && acksPerSecond > 0 ? others : backlog)
+        let areOthersWorking = consumers > 1 && acksPerSecond > 0
+        let name = holders[0].client?.name ?? "its consumer"
+        return "\(silence) \(name), which holds \(held.counting("message"))" + (areOthersWorking ? others : backlog)
     }
 
     var evidence: [String] {
@@ -98,5 +101,6 @@ struct StuckConsumer: ProblemRule {
 }
 
 extension Timeline {
-    fileprivate func longer(than seconds: Seconds) -> Self? { span >= seconds ? self : nil }
+    /// This timeline if it is at least `seconds` long; otherwise nil.
+    fileprivate func ifCovering(_ seconds: Seconds) -> Self? { span >= seconds ? self : nil }
 }

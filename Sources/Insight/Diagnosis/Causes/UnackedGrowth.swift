@@ -22,12 +22,15 @@ struct UnackedGrowth: ProblemRule {
             guard let surplus = queue.waitingSymptom?.unacked else { return nil }
             let window = surplus.period
             let unacked = queue.history.map(\.unacked)
-            let limits = queue.consumers.map(\.prefetch)
-            let totalPrefetch = limits.contains(nil) ? nil : limits.reduce(0) { $0 + $1.asCount }
+            let prefetchLimits = queue.consumers.map(\.prefetch)
+            let isAnyUnlimited = prefetchLimits.contains(nil)
+            let totalPrefetch = isAnyUnlimited ? nil : prefetchLimits.reduce(0) { $0 + $1.asCount }
+            let acksPerSecond = queue.settled.rate(over: window)
+            // Each delivery has either been acknowledged, or has added to the unacknowledged messages.
+            let deliveriesPerSecond = acksPerSecond + unacked.rate(over: window)
             return Self(
                 client: queue.busiestConsumer?.client, unacked: queue.latest.unacked,
-                deliveriesPerSecond: queue.settled.rate(over: window) + unacked.rate(over: window),
-                acksPerSecond: queue.settled.rate(over: window),
+                deliveriesPerSecond: deliveriesPerSecond, acksPerSecond: acksPerSecond,
                 room: totalPrefetch.map { $0 - queue.latest.unacked }
             ).detection(.warning, queue.object, lasted: surplus.seconds, chart: (.unacked, unacked))
         }
@@ -46,8 +49,8 @@ struct UnackedGrowth: ProblemRule {
 
     var outlook: String? {
         guard let room else { return "Without a prefetch limit they keep piling up in the client." }
-        return
-            "In \((Double(room) / max(size, Self.minGrowthPerSecond)).asAge) the prefetch is full, and deliveries stop."
+        let secondsUntilFull = Double(room) / max(size, Self.minGrowthPerSecond)
+        return "In \(secondsUntilFull.asAge) the prefetch is full, and deliveries stop."
     }
 
     var remedies: [Remedy] {

@@ -10,8 +10,8 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var since: Double?
     /// The earliest time at which the state may have begun; nil if the node was already in it when first seen.
     package var notBefore: Double?
-    /// The only node that reports this state, in which case the link between the two nodes may merely be cut. Empty if
-    /// the reporter is an unknown node behind a load balancer, and nil if there is other evidence.
+    /// The name of the only node that reports this state; the link between the two nodes may then merely be cut. Empty
+    /// if the report came from an unknown node behind a load balancer. Nil if the state does not rest on one observer.
     package var seenFrom: String?
     /// How the state is known, as the end of a sentence about the node; empty if there is nothing to explain.
     package var evidence = ""
@@ -36,7 +36,7 @@ package struct Cluster: Hashable, Sendable, Codable {
         package var heartbeat: Heartbeat?
         /// How long the last heartbeat took, milliseconds.
         package var replyTime = 0.0
-        /// Whether it reaches each of the nodes that it has reported on.
+        /// Whether this node can reach each peer, by the peer's name. A peer that it has not reported on has no entry.
         package var reaches: [String: Bool] = [:]
     }
 
@@ -89,8 +89,8 @@ package struct Cluster: Hashable, Sendable, Codable {
         hasHangingLists && cutLinks.isEmpty && !nodes.contains { [.silent, .cutOff, .minority].contains($0.state) }
     }
 
-    /// The groups of nodes that reach each other, the smallest first; empty without a partition, or if they are not
-    /// known.
+    /// The sides of a network partition, as groups of node names, the smallest first. Empty if there is no partition,
+    /// or if its sides are not known.
     package var sides: [[String]] {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func canReach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
@@ -105,11 +105,12 @@ package struct Cluster: Hashable, Sendable, Codable {
         guard nodes.contains(where: isApart), !restsOnOneObserver else { return [] }
         var sides: [[ClusterNode]] = []
         for node in nodes where node.isServing || isApart(node) {
-            let sideIndex = sides.firstIndex { $0.allSatisfy { canReach($0, node) } }
+            let sideIndex = sides.firstIndex { side in side.allSatisfy { canReach($0, node) } }
             if let sideIndex { sides[sideIndex].append(node) } else { sides.append([node]) }
         }
         guard sides.count > 1 else { return [] }
         let namesBySide = sides.map { $0.map(\.name) }
+        // Sides of equal size are sorted by the name of their first node.
         return namesBySide.sorted { ($0.count, $0[0]) < ($1.count, $1[0]) }
     }
 }

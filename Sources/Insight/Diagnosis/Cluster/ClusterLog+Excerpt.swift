@@ -24,9 +24,9 @@ extension ClusterLog {
         guard let track = queue.track else { return queueExcerpt }
         let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
         let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
-        // Start after the last bucket that is unrecorded, or that is too old to be repeated.
-        let lastSkipped = track.buckets.indices.last {
-            track.buckets[$0] == nil || track.time(of: $0) < (repeatFrom ?? -.infinity)
+        // An excerpt cannot hold gaps, so start after the last bucket that is unrecorded or too old to be repeated.
+        let lastSkipped = track.buckets.indices.last { index in
+            track.buckets[index] == nil || track.time(of: index) < (repeatFrom ?? -.infinity)
         }
         let firstBucket = lastSkipped.map { $0 + 1 } ?? 0
         queueExcerpt.start = track.time(of: firstBucket)

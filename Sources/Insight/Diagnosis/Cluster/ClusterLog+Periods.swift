@@ -4,22 +4,24 @@ extension ClusterLog {
     /// A time during which a node, link or queue was unhealthy, or nothing was observed. Its start and end are known
     /// only to lie between two polls. Times are milliseconds.
     package struct Period: Hashable, Sendable {
-        /// The event that began it.
+        /// The event that began the period.
         package let begin: ClusterTimeline.Event
-        /// The event that ended it, even if the state was unknown afterwards; nil while it lasts.
+        /// The event that ended the period, which may merely say that the state is no longer known; nil while the
+        /// period lasts.
         package internal(set) var end: ClusterTimeline.Event?
-        /// The state of a node; `down` for a queue that no member could take over; nil for an election or a link.
+        /// For a node, its state during the period. For a queue, `down` if no member could take over, or nil during an
+        /// election. Nil for a link.
         package internal(set) var state: NodeState?
-        /// The time from which it has certainly lasted.
+        /// The time from which the period has certainly lasted.
         package internal(set) var from: Double
-        /// The time until which it has certainly lasted. It may equal ``from``.
+        /// The time until which the period has certainly lasted. It may equal ``from``.
         package internal(set) var until: Double
 
-        /// Whether it had already begun when its subject was first seen.
+        /// Whether the period had already begun when its node, link or queue was first seen.
         package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
         /// Its shortest possible length.
         package var minLength: Double { max(0, until - from) }
-        /// Its longest possible length; nil if one of its ends was not seen.
+        /// The period's longest possible length; nil if its beginning or its end was not seen.
         package var maxLength: Double? {
             guard let end, end.state != .unknown, !isBeginUnknown else { return nil }
             return end.at - begin.earliest
@@ -32,6 +34,7 @@ extension ClusterLog {
             self.until = until
         }
 
+        /// Ends the period. It has certainly lasted only until the earliest time at which `event` may have happened.
         mutating func close(by event: Event) {
             end = event
             until = event.earliest
@@ -44,6 +47,7 @@ extension ClusterLog {
         for event in events where event.queue == nil {
             // An event without a node applies to all nodes.
             guard event.node == name || event.node.isEmpty else { continue }
+            // The node is running unless its last period is still open.
             let previousState = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
             guard let state = event.state(after: previousState), state != previousState else { continue }
             if previousState != .running { periods[periods.count - 1].close(by: event) }
@@ -65,6 +69,7 @@ extension ClusterLog {
                 // A polled queue may have had a leader between two polls, so the period is certain only from this event
                 // on.
                 if isPolled { periods[periods.count - 1].from = event.at }
+                // No other member can take over, so this is an outage rather than an election.
                 if event.kind == .unavailable || !queue.isReplicated { periods[periods.count - 1].state = .down }
             default: break
             }
@@ -107,6 +112,7 @@ extension ClusterLog {
 
     /// The times in which no node answered the console, or in which the console did not run, oldest first.
     package var unobserved: [Period] {
+        // Each such period begins with an event that names no node.
         events.enumerated().filter { $0.element.node.isEmpty }.map { index, event in
             var period = Period(event, .unknown, until: now)
             // The period ends as soon as the state of any node is known again.
@@ -124,15 +130,17 @@ extension ClusterTimeline.Event {
     /// The earliest time at which the event may have happened.
     package var earliest: Double { notBefore ?? at }
 
-    /// The two ends of the link that it is about.
+    /// The nodes at the two ends of the link that the event is about; nil if it is not about a link.
     package var link: Set<String>? { if case .link(let one, let other, _)? = fault { [one, other] } else { nil } }
 
-    /// Whether it is about a single link. Warren 0.2 names the other end of a link only in the text.
+    /// Whether the event is about a single link, rather than about all links of a node.
     var isOfOneLink: Bool {
         if link != nil { return true }
+        // Events from Warren 0.2 have no `fault`, and name the other end of the link only in their text.
         return fault == nil && isInjected && !text.isEmpty && [.cut, .healed].contains(kind)
     }
 
+    /// Whether the event is about this queue. An event without a vhost matches by the queue's name alone.
     package func isAbout(_ id: QueueID) -> Bool {
         queue.exact == id.name.exact && vhost.map { $0.exact == id.vhost.exact } != false
     }

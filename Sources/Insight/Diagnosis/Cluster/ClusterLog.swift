@@ -1,8 +1,9 @@
 package import WarrenManagementModel
 
-/// What is known of a cluster, and what has happened to it: node states, cut links, elections and unavailable queues as
-/// typed events, and the confirms of the watched queues. Warren's own cluster sends these as timelines; for any other,
-/// a ``ClusterObserver`` writes them. Bounded to the last minute of confirms and a maximum number of events.
+/// What is known of a cluster and what has happened to it: node states, cut links, elections and unavailable queues as
+/// events, and the confirms of the watched queues. Warren's own cluster sends these as timelines. For any other broker,
+/// a ``ClusterObserver`` derives them from polls. Only the last minute of confirms and a limited number of events are
+/// kept.
 ///
 /// ```swift
 /// var log = ClusterLog()
@@ -54,7 +55,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
         /// Whether the queue has no leader because too few of its members are up.
         package var isInMinority: Bool {
-            leader == nil && leaderlessAt != 0 && QueueLeadership.isMinority(type: type, online: online, of: members)
+            let isKnownToBeLeaderless = leader == nil && leaderlessAt != 0
+            return isKnownToBeLeaderless && QueueLeadership.isMinority(type: type, online: online, of: members)
         }
     }
 
@@ -81,17 +83,16 @@ package struct ClusterLog: Hashable, Sendable {
     package var clients: ClusterTimeline.Clients?
     /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
     package var precision = Double(ClusterTimeline.bucketMilliseconds)
-    /// Time of the first poll, if the recording is built from polls: nothing is known of the time before. Nil if the
-    /// broker records its timeline itself.
+    /// The time of the first poll, before which nothing is known. Nil if the broker records its timeline itself.
     private var firstPoll: Double?
-    /// Whether the recording is built from polls. Its `clients` are then those of the probe.
+    /// Whether the log is built from polls. Its `clients` are then those of the probe, the console's own test traffic.
     package private(set) var isPolled = false
     /// Short for `cluster.nodes`.
     package var nodes: [ClusterNode] { cluster.nodes }
     /// Whether nothing has been recorded.
     package var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
 
-    /// Creates an empty recording.
+    /// Creates an empty log.
     package init(isPolled: Bool = false) { self.isPolled = isPolled }
 
     /// Merges a timeline into the log.
@@ -106,12 +107,12 @@ package struct ClusterLog: Hashable, Sendable {
         clients = answer.clients
         merge(answer.events)
         setStates(answer.nodes.map { ($0.name, $0.state) })
-        update(isPolled ? answer.queues : answer.queues.map(withoutMinority))
+        update(isPolled ? answer.queues : answer.queues.map(withMinorityNodesOffline))
     }
 
     /// Marks a queue's members as offline if their nodes are in a minority. Warren lists a member as online while its
     /// node runs, but such a node has closed its clients' connections.
-    private func withoutMinority(_ queue: ClusterTimeline.Queue) -> ClusterTimeline.Queue {
+    private func withMinorityNodesOffline(_ queue: ClusterTimeline.Queue) -> ClusterTimeline.Queue {
         guard queue.type.needsMajority, queue.online.contains(where: { cluster[$0]?.state == .minority }) else {
             return queue
         }
@@ -121,7 +122,8 @@ package struct ClusterLog: Hashable, Sendable {
         return queue
     }
 
-    /// Records an unobserved period if a timeline does not reach back to the previous one. Call this before merging it.
+    /// If `answer` does not reach back to the previous timeline, records the time between them as unobserved, and then
+    /// the state in which each node was found. Call this before merging `answer`.
     package mutating func noteGap(before answer: ClusterTimeline) {
         let timelineStart = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
         guard now > 0, now < timelineStart else { return }
@@ -130,6 +132,7 @@ package struct ClusterLog: Hashable, Sendable {
             let hasChangedState = answer.events.contains {
                 $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
             }
+            // The current state held at the start of the timeline only if no event has changed it since.
             if hasChangedState { continue }
             append(Event(at: timelineStart, kind: .observed, node: node.name, state: node.state))
         }
@@ -141,7 +144,8 @@ package struct ClusterLog: Hashable, Sendable {
         cluster.cutLinks = faults.links.filter(\.isCut)
     }
 
-    /// Applies the node states that a cluster reports about itself, and dates them from the events.
+    /// Replaces the nodes with those that a cluster reports about itself. For a node that is not running, the logged
+    /// events supply the time at which its state began.
     package mutating func setStates(_ states: [(name: String, state: NodeState)]) {
         cluster.nodes = states.map { name, state in
             if let existingNode = cluster[name], existingNode.state == state, existingNode.since != nil {
@@ -156,6 +160,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
+    /// Moves the log's clock to `time`, in milliseconds. In a polled log, `firstPoll` moves along until a poll has
+    /// shown a node or a queue.
     mutating func advance(to time: Double, wallClock: Double) {
         now = time
         self.wallClock = wallClock
@@ -163,7 +169,7 @@ package struct ClusterLog: Hashable, Sendable {
         if isPolled, firstPoll == nil || knowsNothing { firstPoll = now }
     }
 
-    /// Adds an event, which may be dated before the last ones.
+    /// Inserts an event in the order of time, and drops an old event if the log is full.
     mutating func append(_ event: Event) {
         let predecessorIndex = events.lastIndex { $0.at <= event.at }
         events.insert(event, at: predecessorIndex.map { $0 + 1 } ?? 0)
@@ -175,6 +181,8 @@ package struct ClusterLog: Hashable, Sendable {
         hasDroppedEvents = true
     }
 
+    /// Replaces the watched queues with these reports. A queue that was already watched keeps its history, to which the
+    /// reported leader and confirms are added.
     mutating func update(_ watched: [ClusterTimeline.Queue]) {
         queues = watched.map { report in
             let id = QueueID(vhost: report.vhost, name: report.name)
@@ -212,6 +220,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
+    /// Adds the events of a newer timeline. An event that is already in the log is updated instead, and a second report
+    /// of the same leader loss is skipped.
     private mutating func merge(_ newer: [ClusterTimeline.Event]) {
         // A later answer may repeat an event with more text, such as the number of publishes that wait on all nodes. So
         // compare events without their text.
@@ -249,8 +259,9 @@ package struct ClusterLog: Hashable, Sendable {
             && event.at - lastChange.at <= Incident.consequenceSpan
     }
 
-    /// Updates a frozen recording from a newer one: copies the time, the nodes and later events, and appends confirms
-    /// until a queue's track is full. After that, only the time of the queue's next confirm is noted, in `recoveredAt`.
+    /// Continues a copy of the log that was frozen to keep an incident on the screen. It takes the time, the nodes and
+    /// the later events from `newer`, but drops none of its old confirms. Once a queue's track is full, only the time
+    /// of the queue's next confirm is noted, in `recoveredAt`.
     package mutating func catchUp(with newer: ClusterLog) {
         guard newer.now >= now else { return }
         now = newer.now
@@ -264,7 +275,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// Copies a queue's leaders and members, and appends its confirms while the track has room.
+    /// Copies a queue's leaders and members, and appends its confirms while the track has room. After that, it sets
+    /// `recoveredAt` to the first confirm that the track could not hold.
     private static func extend(_ queue: inout Queue, from newerQueue: Queue) {
         queue.leader = newerQueue.leader
         queue.leaders = newerQueue.leaders
@@ -279,7 +291,8 @@ package struct ClusterLog: Hashable, Sendable {
         queue.recoveredAt = newerQueue.track?.firstConfirm(after: lastConfirm)
     }
 
-    /// Time of the first poll of the nodes, or of this queue; nil if the broker records its timeline itself.
+    /// The time of the first poll of `queue`, or of the nodes if `queue` is nil. Returns nil if the broker records its
+    /// timeline itself.
     package func knownSince(_ queue: Queue? = nil) -> Double? {
         firstPoll.map { max($0, queue?.leaders.first?.from ?? $0) }
     }

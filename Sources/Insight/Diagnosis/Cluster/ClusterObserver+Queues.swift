@@ -7,25 +7,26 @@ extension ClusterObserver {
     struct WatchedQueue: Sendable {
         enum Status: Equatable {
             case led(by: String)
-            /// Its leader is gone. Whether another one has been elected is known only from the next report.
+            /// The queue's leader is gone. Only the next report will show whether another one has been elected.
             case electing
-            /// Its only node, or half of its members, are away.
+            /// The queue's only node is unavailable, or at least half of its members are.
             case down
             case unknown
         }
 
-        /// The last report, and between which times it was true.
+        /// The last report about the queue.
         var report: QueueLeadership
+        /// The report was true at some moment within this range.
         var reportedAt: ClosedRange<Double>
         var status = Status.unknown
         /// When the status was last confirmed.
         var seenAt: Double?
-        /// When it was last seen to have a leader.
+        /// When the queue was last seen to have a leader.
         var ledAt: Double?
         /// The last known leader, and its term.
         var leader: (node: String, term: Int?)?
         /// Whether the last event that was logged for this queue says that it has no leader.
-        var isLost = false
+        var isLoggedAsLeaderless = false
         /// How many reports in a row have named no leader.
         var leaderlessReports = 0
         /// The newest Raft term: its number, when it was last seen, and the time range in which it began, if known.
@@ -39,7 +40,8 @@ extension ClusterObserver {
     /// If a queue without a leader went unobserved for longer than this, it may have had one in between.
     private static let maxElectionGap: Milliseconds = 8_000
 
-    /// The watched queues as they are known now.
+    /// The last report of each watched queue, corrected by what is known of the nodes: unavailable members are not
+    /// online, and a leader is named only if it is believed to be leading now.
     package var leaderships: [QueueLeadership] {
         queues.map { watched in
             var queue = watched.report
@@ -65,20 +67,22 @@ extension ClusterObserver {
         updateQueues()
     }
 
-    /// Records queues from a list or from individual requests. `from` is when the request was sent.
+    /// Records the reported leaders and members of some queues, and starts to watch those that are new. A report that
+    /// may be out of date is ignored. `from` is when the request was sent.
     package mutating func record(_ reports: [QueueLeadership], from: Double) {
+        // While a load balancer leads to nodes that contradict each other, no list can be trusted.
         guard from >= observationLostAt, !cluster.isDivided else { return }
         for report in reports {
             guard let index = queues.firstIndex(where: { $0.report.id == report.id }) else {
                 queues.append(WatchedQueue(report: report, reportedAt: from - Self.listAge...log.now))
                 continue
             }
-            guard report.replicas.isEmpty else {
+            let hasMemberStatuses = !report.replicas.isEmpty
+            if hasMemberStatuses {
                 record(report.replicas, of: report.id, from: from)
-                continue
+            } else if isCurrent(report, requestedAt: from, replacing: queues[index]) {
+                store(report, at: index, validFrom: from - Self.listAge)
             }
-            guard isCurrent(report, requestedAt: from, replacing: queues[index]) else { continue }
-            store(report, at: index, validFrom: from - Self.listAge)
         }
         updateQueues()
     }
@@ -100,11 +104,12 @@ extension ClusterObserver {
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
     package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
-        guard let index = queues.firstIndex(where: { $0.report.id == id }), from >= observationLostAt,
-            from >= queues[index].reportedAt.lowerBound
-        else { return }
+        guard let index = queues.firstIndex(where: { $0.report.id == id }) else { return }
+        let isUpToDate = from >= observationLostAt && from >= queues[index].reportedAt.lowerBound
+        guard isUpToDate else { return }
         // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
-        // missed nodes are judged to be away, so that the cause of a loss is logged before its effect.
+        // unreachable nodes are marked as unavailable, so that a node's failure is logged before its effect on the
+        // queue.
         guard isConclusive(members) else { return }
         var report = queues[index].report
         report.apply(members)
@@ -114,16 +119,16 @@ extension ClusterObserver {
         logCaughtUpNodes(in: report, from: from)
     }
 
-    /// Whether a report of a queue's members can be used to determine its leader. No node that it shows as unreachable
-    /// may still count as available. It must also reach a majority of the members, unless all the unreachable ones are
-    /// known to be away.
+    /// Whether a report of a queue's members can be used to determine its leader. It cannot while it shows a node as
+    /// unreachable that still counts as available. It must also reach a majority of the members, unless all the
+    /// unreachable ones are known to be unavailable.
     private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
-        let missedNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
-        let awaitsVerdict = missedNodes.contains { $0?.isAway == false }
-        let reachesMajority = missedNodes.count * 2 < members.count
-        let areAllMissedNodesAway = missedNodes.allSatisfy { $0?.isAway == true }
+        let unreachableNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
+        let awaitsVerdict = unreachableNodes.contains { $0?.isAway == false }
+        let reachesMajority = unreachableNodes.count * 2 < members.count
+        let areAllKnownToBeAway = unreachableNodes.allSatisfy { $0?.isAway == true }
         guard members.contains(where: \.isUp), !awaitsVerdict else { return false }
-        return reachesMajority || areAllMissedNodesAway
+        return reachesMajority || areAllKnownToBeAway
     }
 
     /// Logs an event for each returned node whose members of all watched queues have now caught up.
@@ -136,15 +141,16 @@ extension ClusterObserver {
         }
     }
 
+    /// Makes `report` the queue's latest one. `from` is the earliest time that its contents may date from.
     private mutating func store(_ report: QueueLeadership, at index: Int, validFrom from: Double) {
         queues[index].leaderlessReports = report.leader == nil ? queues[index].leaderlessReports + 1 : 0
         queues[index].report = report
         queues[index].reportedAt = from...max(from, log.now)
     }
 
-    /// Records when the Raft terms of the watched queues rise. This dates an election, because a member raises the term
-    /// when it becomes a candidate, and wins within milliseconds (Ongaro, "Consensus: Bridging Theory and Practice",
-    /// §9.6).
+    /// Records the Raft terms of the watched queues, and between which times each term rose. This dates an election,
+    /// because a member raises the term when it becomes a candidate, and wins within milliseconds (Ongaro, "Consensus:
+    /// Bridging Theory and Practice", §9.6). `from` is when the request was sent.
     package mutating func record(terms: [QueueID: Int], from: Double) {
         for (index, queue) in queues.enumerated() {
             guard let number = terms[queue.report.id], number >= queue.term?.number ?? 0 else { continue }
@@ -152,7 +158,7 @@ extension ClusterObserver {
             if let previousTerm = queue.term, number > previousTerm.number {
                 began = min(previousTerm.seenAt, log.now)...log.now
             }
-            queues[index].term = (number, from, began)
+            queues[index].term = (number: number, seenAt: from, began: began)
         }
     }
 
@@ -170,6 +176,8 @@ extension ClusterObserver {
         var seenAt: Double?
     }
 
+    /// Determines a queue's status from its last report and the states of its nodes. If too many of those nodes are
+    /// unavailable, the queue is down whatever the report says, and the node that failed last is the cause.
     private func status(of queue: WatchedQueue) -> Judgement {
         let report = queue.report
         let nodes = report.members.compactMap { cluster[$0] }
@@ -183,7 +191,7 @@ extension ClusterObserver {
         return report.isReplicated ? status(ofReplicated: queue, on: nodes) : status(ofUnreplicated: queue, on: nodes)
     }
 
-    /// The status of a queue that lives on a single node, which is not known to be away.
+    /// The status of a queue that lives on a single node, given that this node is not known to be unavailable.
     private func status(ofUnreplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
         let report = queue.report
         let reportedAt = queue.reportedAt.lowerBound
@@ -193,7 +201,7 @@ extension ClusterObserver {
         let hasReturnedSinceReport = reportedAt < (home.since ?? -.infinity)
         if hasReturnedSinceReport {
             // A transient queue was deleted when the node went down.
-            if report.isDurable == false, queue.isLost { return Judgement(status: .unknown) }
+            if report.isDurable == false, queue.isLoggedAsLeaderless { return Judgement(status: .unknown) }
             // A durable queue is available again, because it is recovered before the node serves clients.
             return Judgement(status: .led(by: home.name), cause: home)
         }
@@ -216,34 +224,39 @@ extension ClusterObserver {
             // While all members run, a single report without a leader may only show a transfer of leadership, so keep
             // the status until a second one arrives.
             let hasAwayMember = nodes.contains { isAway($0, for: report) }
-            if !queue.isLost, !hasAwayMember, queue.leaderlessReports < 2 { return Judgement(status: queue.status) }
+            let mayBeTransfer = !queue.isLoggedAsLeaderless && !hasAwayMember && queue.leaderlessReports < 2
+            if mayBeTransfer { return Judgement(status: queue.status) }
+            // Only the members' own statuses confirm when there was no leader, because a list may be seconds old.
             return Judgement(status: .electing, seenAt: report.replicas.isEmpty ? nil : reportedAt)
         }
         guard let node = cluster[leader] else { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
         // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
         if node.isAway || node.state == .degraded {
-            return Judgement(status: lastRunningAt[leader] == nil ? .unknown : .electing, cause: node)
+            // If the node failed before it was first seen, another leader may have been elected long ago.
+            let wasSeenRunning = lastRunningAt[leader] != nil
+            return Judgement(status: wasSeenRunning ? .electing : .unknown, cause: node)
         }
         if node.state == .unknown { return Judgement(status: .unknown) }
         // A report from before the last change of a member's node cannot show that the queue has a leader again.
         let lastNodeChange = nodes.compactMap(\.since).max() ?? 0
-        if queue.isLost, queue.reportedAt.upperBound < lastNodeChange {
+        if queue.isLoggedAsLeaderless, queue.reportedAt.upperBound < lastNodeChange {
             return Judgement(status: .electing)
         }
         return Judgement(status: .led(by: leader), seenAt: reportedAt)
     }
 
-    /// Compares the status of each queue with its last one, and logs the changes.
+    /// Determines the status of each watched queue again, logs the changes, and copies the queues into the log.
     mutating func updateQueues() {
         for index in queues.indices { update(at: index, to: status(of: queues[index])) }
-        log.update(
-            zip(queues, leaderships).map { watched, queue in
-                var entry = ClusterTimeline.Queue(
-                    vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
-                    members: queue.members, online: queue.online)
-                if queue.leader == nil { entry.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
-                return entry
-            })
+        let entries = zip(queues, leaderships).map { watched, queue in
+            var entry = ClusterTimeline.Queue(
+                vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
+                members: queue.members, online: queue.online)
+            // A time of 0 means that the leader is merely unknown, rather than seen to be missing.
+            if queue.leader == nil { entry.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
+            return entry
+        }
+        log.update(entries)
     }
 
     /// Describes why a queue has no majority. If most members are cut off, the text says that rather than calling them
@@ -265,26 +278,28 @@ extension ClusterObserver {
         // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
         // report named may have been elected and lost in between.
         let unobservedFor = new.seenAt.map { $0 - (old.seenAt ?? $0) } ?? 0
-        let isInterrupted = new.status == .electing && unobservedFor > Self.maxElectionGap
+        let mayBeAnotherLoss = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
         if case .led = new.status { queue.ledAt = queue.seenAt }
-        guard new.status != old.status || isInterrupted else { return }
+        guard new.status != old.status || mayBeAnotherLoss else { return }
         var event = baseEvent(for: old, becoming: new)
         switch new.status {
         case .led(let leader):
             queue.leader = (leader, old.report.term)
-            queue.isLost = false
+            queue.isLoggedAsLeaderless = false
             let hasLeaderChanged = old.leader != nil && old.leader?.node != leader
-            guard old.isLost || hasLeaderChanged else { return }
+            guard old.isLoggedAsLeaderless || hasLeaderChanged else { return }
             describeNewLeader(leader, of: old, in: &event)
+        // The queue has regained enough members but still has no leader, which the log already shows.
         case .electing where old.status == .down: return
         case .electing, .down:
             describeLoss(new, of: old, in: &event)
-            queue.isLost = true
+            queue.isLoggedAsLeaderless = true
             queue.seenAt = new.seenAt ?? event.notBefore ?? 0
         case .unknown:
-            guard old.isLost else { return }
+            // End the outage in the log, because it is no longer known to continue.
+            guard old.isLoggedAsLeaderless else { return }
             event.at = log.now
             event.kind = .observed
             event.state = .unknown
@@ -295,14 +310,17 @@ extension ClusterObserver {
     /// The event for a change of status, filled in as a loss of the leader. The caller corrects it for other changes.
     private func baseEvent(for old: WatchedQueue, becoming new: Judgement) -> Event {
         let report = old.report
+        // If a node caused the change, the event takes that node's times. Otherwise the change happened between the
+        // last confirmation of the old status and the latest report.
+        let at = new.cause?.since ?? old.reportedAt.upperBound
+        let notBefore: Double? = if let cause = new.cause { cause.notBefore } else { old.seenAt }
+        let formerLeader = old.leader?.node ?? report.leader ?? report.members.first ?? ""
         return Event(
-            at: new.cause?.since ?? old.reportedAt.upperBound,
-            notBefore: new.cause.map(\.notBefore) ?? old.seenAt, kind: report.isReplicated ? .leaderLost : .unavailable,
-            node: old.leader?.node ?? report.leader ?? report.members.first ?? "", vhost: report.id.vhost,
-            queue: report.id.name)
+            at: at, notBefore: notBefore, kind: report.isReplicated ? .leaderLost : .unavailable, node: formerLeader,
+            vhost: report.id.vhost, queue: report.id.name)
     }
 
-    /// Turns the event into an election, or into the return of the queue.
+    /// Changes `event` to say that `leader` was elected, or that the queue is available again without an election.
     private func describeNewLeader(_ leader: String, of old: WatchedQueue, in event: inout Event) {
         let report = old.report
         // A leader that regains its majority continues without an election.
@@ -321,7 +339,8 @@ extension ClusterObserver {
         }
     }
 
-    /// Adds why and since when the queue has had no leader. A loss that cannot be dated becomes an observation.
+    /// Adds to `event` why and since when the queue has had no leader. If the loss cannot be dated, the event says only
+    /// that the queue was found to be down.
     private func describeLoss(_ new: Judgement, of old: WatchedQueue, in event: inout Event) {
         let report = old.report
         if new.status == .down, report.needsMajority {
@@ -338,13 +357,14 @@ extension ClusterObserver {
 
     /// The earliest time at which a queue may have lost its leader; nil if that is not known.
     private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Double? {
-        if old.isLost, old.status == .unknown { return nil }
+        // The queue had no leader when its status became unknown, so this may still be the same outage.
+        if old.isLoggedAsLeaderless, old.status == .unknown { return nil }
         guard let cause else { return old.ledAt }
-        guard let nodeWellAt = lastRunningAt[cause.name] else { return nil }
+        guard let nodeLastRanAt = lastRunningAt[cause.name] else { return nil }
         let isOnlyTrouble = cluster.cutLinks.isEmpty && cluster.nodes.count { $0.state != .running } == 1
-        if isOnlyTrouble || !old.report.isReplicated { return nodeWellAt }
-        // Amid other trouble, the queue may have stopped before this node went away.
-        return min(nodeWellAt, old.ledAt ?? nodeWellAt)
+        if isOnlyTrouble || !old.report.isReplicated { return nodeLastRanAt }
+        // Other nodes or links have failed too, so the queue may have lost its leader before this node failed.
+        return min(nodeLastRanAt, old.ledAt ?? nodeLastRanAt)
     }
 
     /// Logs an event, dated no earlier than the queue's previous one.

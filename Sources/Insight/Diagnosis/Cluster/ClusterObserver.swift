@@ -5,7 +5,8 @@ import WarrenManagementModel
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
-    /// How long a state may go without evidence before it is unknown. Grows with ``nodeListInterval``.
+    /// How long a node keeps its state without new evidence, before it becomes `unknown`. Twice the
+    /// ``nodeListInterval`` is added to it.
     private static let lifetime: Milliseconds = 20_000
     /// The extra time that is added to ``lifetime`` while the broker's lists are stalled by a silent node, because a
     /// report then takes up to 24 s.
@@ -19,9 +20,10 @@ package struct ClusterObserver: Sendable {
     private static let rejoinTime: Milliseconds = NodeEvidence.reconnectTime + 2_000
     /// An uptime comes from the last statistics, so the start time derived from it may be off by up to this much.
     private static let startError: Milliseconds = 15_000
-    /// The nodes are judged at least this often, even without a new answer.
+    /// The states of the nodes are updated at least this often, even without a new answer.
     private static let judgingInterval: Milliseconds = 1_000
-    /// The nodes are judged only if the last answer is more recent than this. Grows with ``nodeListInterval``.
+    /// The states of the nodes are updated only if the last answer is more recent than this. The ``nodeListInterval``
+    /// is added to it.
     private static let maxAnswerAge: Milliseconds = 2_000
     /// A node that has joined the cluster counts as starting, rather than down, for this long.
     private static let maxJoinTime: Milliseconds = 120_000
@@ -34,15 +36,18 @@ package struct ClusterObserver: Sendable {
     /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
     package var nodeListInterval = 0.0
     var queues: [WatchedQueue] = []
-    /// The nodes that were away, and that still have a member of a watched queue that is behind its leader.
+    /// The nodes that were unavailable, and that still have a member of a watched queue that is behind its leader.
     var catchingUp: Set<String> = []
-    /// Answers to requests that were sent before this time are ignored: the console may have been suspended since.
+    /// When the last unobserved period was declared. Answers to requests that were sent before then are ignored,
+    /// because the console may have been suspended in between.
     private(set) var observationLostAt = -Double.infinity
 
     private var evidence = NodeEvidence()
-    /// The last known state of each node, when it was last seen, and when that answer came.
+    /// The last known state of each node. `at` is the time of the latest evidence for that state, and `notedAt` is when
+    /// that evidence was evaluated.
     private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
-    /// For each node that is not running, when it was last seen running. A node that never was has no entry.
+    /// For each node that has stopped running, when it was last seen running. A node that was never seen running has no
+    /// entry.
     private(set) var lastRunningAt: [String: Double] = [:]
     /// For each node, when it was last seen serving clients before the console lost contact with all nodes.
     private var servedUntil: [String: Double] = [:]
@@ -85,47 +90,52 @@ package struct ClusterObserver: Sendable {
     /// Discards the responses attributed to a node, for when they may have come from a different node.
     package mutating func forget(_ node: String) { evidence.forget(node) }
 
-    /// Advances the clock. Call this before recording each answer, and before reading the log.
+    /// Advances the clock, and applies whatever follows from the passing of time alone, such as states that expire.
+    /// Call this before recording each answer, and before reading the log.
     ///
     /// - Parameters:
     ///   - now: Milliseconds on the monitor's clock.
     ///   - wallClock: Seconds since 1970.
     package mutating func advance(to now: Double, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
-        if let heardAt, now - heardAt > Self.maxSilence + 2 * nodeListInterval { loseSight() }
+        if let heardAt, now - heardAt > Self.maxSilence + 2 * nodeListInterval { beginUnobservedPeriod() }
         if now - judgedAt >= Self.judgingInterval { judge() }
-        judgeContact()
+        updateOutOfContact()
     }
 
     /// Records that the broker has responded, for a response that says nothing about the nodes.
     package mutating func recordResponse() { recordResponse(ofTime: log.now) }
 
+    /// Records that a response has just arrived. `time` is the moment that its contents are known to describe.
     private mutating func recordResponse(ofTime time: Double) {
         observedUntil = max(observedUntil, time)
         heardAt = log.now
         failure = nil
-        judgeContact()
+        updateOutOfContact()
     }
 
     /// Notes that the console has lost its connection to the broker.
     package mutating func loseContact() {
         failure = .refused
-        judgeContact()
+        updateOutOfContact()
     }
 
     /// Marks the cluster as out of contact as soon as requests to every node fail. This happens long before
     /// `maxSilence` has passed and the time is logged as unobserved.
-    private mutating func judgeContact() {
+    private mutating func updateOutOfContact() {
         guard let heardAt, let failure, evidence.heartbeatRuns.values.allSatisfy(\.fails) else {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
             return
         }
+        // A refusal counts at once. Silence counts only once it has lasted longer than a slow node would take.
         log.cluster.isOutOfContact = failure != .silent || log.now - heardAt > Self.maxDelay
     }
 
     /// Records one answer of one node, and logs the changes that it shows.
     package mutating func record(_ signal: NodeSignal) {
-        guard signal.from >= observationLostAt, signal.isAnswered || heardAt != nil else { return }
+        guard signal.from >= observationLostAt else { return }
+        // A failed request says nothing about its node while no node answers, because the console may be offline.
+        guard signal.isAnswered || heardAt != nil else { return }
         if signal.isAnswered {
             // A stalled response may contain data that is as old as its request.
             let wasStalled = signal.to - signal.from > NodeEvidence.waitTime
@@ -139,20 +149,21 @@ package struct ClusterObserver: Sendable {
         evidence.record(signal, known: cluster)
         if evidence.names != previousNames {
             // The first list, or a list that may come from a stray node, does not show that a node joined or left.
-            updateMembership(logsChanges: wasListed && evidence.listedAloneTimes.isEmpty, signal)
+            let isRealChange = wasListed && evidence.listedAloneTimes.isEmpty
+            updateMembership(logsChanges: isRealChange, signal)
         }
         // Skip judging the nodes after a successful heartbeat that changed nothing, which is the usual case.
         if signal.answer != .heartbeat(.answers) || evidence.changedAt != previousChange { judge() }
         if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
-        judgeContact()
+        updateOutOfContact()
     }
 
     /// Starts an unobserved period, because no node has responded for too long. All node states become unknown.
-    private mutating func loseSight() {
+    private mutating func beginUnobservedPeriod() {
         let since = max(observedUntil, log.events.last?.at ?? 0)
         for node in cluster.nodes {
             if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
-            apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, isQuiet: true)
+            apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true)
         }
         updateQueues()
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
@@ -180,6 +191,8 @@ package struct ClusterObserver: Sendable {
 
     // MARK: Nodes
 
+    /// Makes the cluster's nodes match those that the evidence names. A new node starts as `unknown`.
+    /// - Parameter logsChanges: Whether to log the differences as nodes that have joined or were removed.
     private mutating func updateMembership(logsChanges: Bool, _ signal: NodeSignal) {
         for node in cluster.nodes where !evidence.names.contains(node.name) {
             let seenAt = lastSeen.removeValue(forKey: node.name)?.at
@@ -190,9 +203,10 @@ package struct ClusterObserver: Sendable {
         let previousCluster = cluster
         log.cluster.nodes = evidence.names.sorted().map { name in
             if let node = previousCluster[name] { return node }
-            guard logsChanges else { return ClusterNode(name: name, state: .unknown) }
-            log.append(Event(at: signal.to, notBefore: signal.from - Self.maxSilence, kind: .joined, node: name))
-            joining[name] = signal.to
+            if logsChanges {
+                log.append(Event(at: signal.to, notBefore: signal.from - Self.maxSilence, kind: .joined, node: name))
+                joining[name] = signal.to
+            }
             return ClusterNode(name: name, state: .unknown)
         }
     }
@@ -212,20 +226,25 @@ package struct ClusterObserver: Sendable {
             guard !hasLoggedOutage(of: name, startedAt: start, lastSeenAt: previousStart.seenAt) else { continue }
             // The node was down at some time between `servedAt`, when it was last seen before the restart, and
             // `backAt`, when it was first seen after it.
-            let servedAt = max(previousStart.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
-            let backAt = node.since.flatMap { $0 > start ? $0 : nil } ?? signal.to
+            let servedBeforeStart = servedUntil[name].flatMap { $0 < start ? $0 : nil }
+            let servedAt = max(previousStart.seenAt, servedBeforeStart ?? 0)
+            let servingSinceStart = node.since.flatMap { $0 > start ? $0 : nil }
+            let backAt = servingSinceStart ?? signal.to
             log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
         }
     }
 
-    /// Whether an outage in the log already covers a restart. It may be dated after the start, because the node may
-    /// already have been starting when a poll first missed it.
+    /// Whether the log already has an outage of a node that accounts for its start at `start`. `lastSeenAt` is when its
+    /// uptime was last read before the restart.
     private func hasLoggedOutage(of name: String, startedAt start: Double, lastSeenAt: Double) -> Bool {
-        let latestMiss = lastSeenAt < observationLostAt ? start : start + Self.startError
+        // The outage may be dated shortly after the start, because the node may already have been starting when a poll
+        // first missed it. That allowance is not made if the restart may have happened while nothing was observed.
+        let wasObservationInterrupted = lastSeenAt < observationLostAt
+        let latestOutageStart = wasObservationInterrupted ? start : start + Self.startError
         return log.periods(ofNode: name).contains { period in
             guard let state = period.state, state.isAway else { return false }
             let end = period.end?.at ?? .infinity
-            return period.from <= latestMiss && end >= lastSeenAt
+            return period.from <= latestOutageStart && end >= lastSeenAt
         }
     }
 
@@ -244,19 +263,20 @@ package struct ClusterObserver: Sendable {
     /// Updates the state of one node. Without new evidence, it keeps its state until that becomes doubtful.
     private mutating func judge(_ node: ClusterNode, at now: Double) {
         let seenAt = lastSeen[node.name]?.at ?? -.infinity
-        let wasWell = lastSeen[node.name]?.state.isServing ?? true
-        var verdict = evidence.verdict(on: node, seenAt: seenAt, wasWell: wasWell, in: cluster)
+        let wasServing = lastSeen[node.name]?.state.isServing ?? true
+        var verdict = evidence.verdict(on: node, lastSeenAt: seenAt, wasServing: wasServing, in: cluster)
         verdict = allowForJoining(verdict, on: node, at: now)
         if let proposal = verdict, isOutdated(proposal, on: node, lastSeenAt: seenAt) { verdict = nil }
         let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= seenAt
         let keepsState = verdict == nil || verdict?.state == node.state
-        if hasNoNewEvidence, keepsState, let doubt = doubt(about: node, at: now) {
+        if hasNoNewEvidence, keepsState, let doubt = reasonToDoubt(node, at: now) {
             verdict = unknownVerdict(since: now, doubt)
         }
         if let verdict { apply(verdict, to: node) }
     }
 
-    /// Counts a node that has just joined as starting rather than down, until it serves or has had enough time.
+    /// Returns `verdict`, except that a node that has just joined the cluster counts as starting rather than down. This
+    /// ends once the node serves, or after ``maxJoinTime``.
     private mutating func allowForJoining(_ verdict: NodeEvidence.Verdict?, on node: ClusterNode, at now: Double)
         -> NodeEvidence.Verdict?
     {
@@ -285,7 +305,7 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
-    private func doubt(about node: ClusterNode, at now: Double) -> String? {
+    private func reasonToDoubt(_ node: ClusterNode, at now: Double) -> String? {
         guard let lastSighting = lastSeen[node.name] else { return nil }
         let timeWithoutEvidence = now - lastSighting.notedAt
         // A peer has lost its majority since this node was last seen, so this node may have failed.
@@ -301,6 +321,7 @@ package struct ClusterObserver: Sendable {
         {
             return "is missed by some of the nodes that were asked"
         }
+        // An unresponsive node has shown a sign of life, but no report has followed to say what state it is in now.
         let awaitedSince = max(lastSighting.notedAt, evidence.answeringSince(node.name) ?? 0)
         let wasUnresponsive = [.down, .stopped, .silent].contains(node.state)
         let hasHadTimeToRejoin = now - awaitedSince > Self.rejoinTime
@@ -313,8 +334,10 @@ package struct ClusterObserver: Sendable {
 
     /// Applies a verdict to a node, and logs an event if its state changes.
     ///
-    /// - Parameter isQuiet: Logs no event for a running node, because one event stands for all nodes.
-    private mutating func apply(_ verdict: NodeEvidence.Verdict, to old: ClusterNode, isQuiet: Bool = false) {
+    /// - Parameter skipsEventIfRunning: Whether to log nothing for a node that was running, because the caller logs one
+    ///   event for all nodes.
+    private mutating func apply(_ verdict: NodeEvidence.Verdict, to old: ClusterNode, skipsEventIfRunning: Bool = false)
+    {
         guard let index = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
         let lastSighting = lastSeen[old.name]
         let state = verdict.state
@@ -329,12 +352,13 @@ package struct ClusterObserver: Sendable {
             if lastSighting == nil, state == .running {
                 // The node was already running when it was first seen, so there is no change to date or to log.
                 node.since = nil
-            } else if !isQuiet || old.state != .running {
+            } else if !skipsEventIfRunning || old.state != .running {
                 log.append(event(of: node, after: lastSighting?.state ?? .running))
             }
             if lastSighting != nil || state != .running { stateChangedAt = log.now }
         }
         log.cluster.nodes[index] = node
+        // `lastSeen` keeps the last state that was actually known.
         guard state != .unknown else { return }
         recordSighting(of: old, in: verdict)
         if state != .running { catchingUp.insert(old.name) }
@@ -346,9 +370,10 @@ package struct ClusterObserver: Sendable {
         let state = verdict.state
         let wasRunning = (lastSighting?.state ?? .running) == .running
         let stopsRunning = wasRunning && state != .running && state != .unknown
-        let lastWellAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
+        let lastServedAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
         // The change happened after `notBefore`, when the old state was last seen, and no later than `since`.
-        var notBefore = stopsRunning ? lastWellAt : lastSighting?.at
+        var notBefore = stopsRunning ? lastServedAt : lastSighting?.at
+        // If the first evidence for the new state is no later than that, use its latest evidence instead.
         let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
         var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
         // The new state cannot begin in the future, before the old state, or before contact was last lost.
@@ -373,6 +398,8 @@ package struct ClusterObserver: Sendable {
         }
     }
 
+    /// The event that describes a node's change from the state `old` to its current one. A change that cannot be dated,
+    /// or that has no kind of its own, is logged as `observed`.
     private func event(of node: ClusterNode, after old: NodeState) -> Event {
         let kind: Event.Kind =
             switch (old, node.state) {
@@ -399,6 +426,8 @@ package struct ClusterObserver: Sendable {
 
     // MARK: Links
 
+    /// Logs the links that are newly cut and those that are no longer cut, and then updates what is known about the
+    /// cluster as a whole.
     private mutating func judgeLinks(at now: Double) {
         let servingNodes = cluster.nodes.filter(\.isServing).map(\.name)
         let currentCuts = evidence.cutLinks(in: cluster, at: now)
@@ -418,9 +447,12 @@ package struct ClusterObserver: Sendable {
         of pair: NodeEvidence.Pair, _ times: (since: Double, seenAt: Double), at now: Double
     ) {
         let previousCut = cutLinks[pair]
-        cutLinks[pair] = (max(times.seenAt, previousCut?.seenAt ?? 0), now)
+        cutLinks[pair] = (seenAt: max(times.seenAt, previousCut?.seenAt ?? 0), notedAt: now)
         guard previousCut == nil else { return }
-        let since = max(times.since, log.events.last { $0.link == [pair.one, pair.other] }?.at ?? 0)
+        // The cut is dated no earlier than the link's previous event.
+        let previousEvent = log.events.last { $0.link == [pair.one, pair.other] }
+        let since = max(times.since, previousEvent?.at ?? 0)
+        // If the link was never seen to work, the event says only that it was already cut.
         let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
         log.append(
             Event(
@@ -428,13 +460,15 @@ package struct ClusterObserver: Sendable {
                 fault: .link(pair.one, pair.other, .cut)))
     }
 
-    /// A link stays cut until it is seen to work, one of its nodes stops serving, or the evidence expires.
+    /// Ends the cut of a link for which there is no evidence any more. It is logged as healed if the link is seen to
+    /// work. It is logged as unknown if one of its nodes has stopped serving, or after ``cutLinkLifetime``.
     private mutating func endCutIfOver(
         of pair: NodeEvidence.Pair, _ times: (seenAt: Double, notedAt: Double), servingNodes: [String], at now: Double
     ) {
-        let isServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
-        let works = isServing && evidence.isConfirmed(pair, at: now)
-        guard works || !isServing || now - times.notedAt > Self.cutLinkLifetime else { return }
+        let areBothServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
+        let works = areBothServing && evidence.isConfirmed(pair, at: now)
+        let hasExpired = now - times.notedAt > Self.cutLinkLifetime
+        guard works || !areBothServing || hasExpired else { return }
         cutLinks[pair] = nil
         log.append(
             Event(
@@ -447,18 +481,23 @@ package struct ClusterObserver: Sendable {
         var cluster = cluster
         cluster.cutLinks = cutLinks.keys.sorted().map { FaultState.Link(between: [$0.one, $0.other], isCut: true) }
         cluster.hasAllNodes = evidence.listedAt != nil
-        cluster.unconfirmedLinks = servingNodes.flatMap { one in
-            servingNodes.filter { $0 > one && !evidence.isConfirmed(NodeEvidence.Pair(one, $0), at: now) }.map {
-                [one, $0]
+        cluster.unconfirmedLinks = []
+        for one in servingNodes {
+            for other in servingNodes where other > one {
+                let isConfirmed = evidence.isConfirmed(NodeEvidence.Pair(one, other), at: now)
+                if !isConfirmed { cluster.unconfirmedLinks.append([one, other]) }
             }
         }
         cluster.unconfirmedNodes = servingNodes.filter { name in
+            // A proof that the node has its data counts only if it is recent, and if neither the observation nor the
+            // node's heartbeats have been interrupted since, because the node may have been wiped meanwhile.
             let oldestValidProof = max(
                 observationLostAt, evidence.heartbeatRuns[name]?.since ?? 0, now - 2 * Self.lifetime)
             return (evidence.dataProvenAt[name] ?? -.infinity) < oldestValidProof
         }
         if !cluster.isSplit, let node = evidence.partitions.keys.min(), let at = evidence.listedAt {
-            log.append(Event(at: at, kind: .split, node: cluster.nodes.first { $0.state == .cutOff }?.name ?? node))
+            let cutOffNode = cluster.nodes.first { $0.state == .cutOff }
+            log.append(Event(at: at, kind: .split, node: cutOffNode?.name ?? node))
         }
         cluster.isSplit = !evidence.partitions.isEmpty
         if isAsked {

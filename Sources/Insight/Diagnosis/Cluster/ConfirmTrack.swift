@@ -10,6 +10,7 @@ package struct ConfirmTrack: Hashable, Sendable {
     /// Time of the last confirm, even if its bucket was dropped.
     package private(set) var lastConfirm: Double?
 
+    /// The length of one bucket, in milliseconds.
     package static let width = Double(ClusterTimeline.bucketMilliseconds)
 
     /// Time of the end of the last bucket.
@@ -21,7 +22,8 @@ package struct ConfirmTrack: Hashable, Sendable {
         noteLastConfirm()
     }
 
-    /// Merges newer buckets. A newer count replaces that of the same bucket, which may have been incomplete.
+    /// Merges newer buckets, and then drops the oldest ones so that the track covers at most `span` milliseconds. A
+    /// newer count replaces that of the same bucket, which may have been incomplete.
     mutating func merge(start newStart: Double, confirms: [Int], keeping span: Double) {
         guard !confirms.isEmpty else { return }
         let position = ((newStart - start) / Self.width).rounded()
@@ -47,12 +49,13 @@ package struct ConfirmTrack: Hashable, Sendable {
         noteLastConfirm()
     }
 
-    /// Appends newer buckets and updates the last one, up to a length of `span` milliseconds. Returns whether there is
-    /// room for more.
+    /// Appends the buckets of `newer` that this track lacks, and updates its last one. Unlike
+    /// ``merge(start:confirms:keeping:)``, it drops no old buckets, but stops at a length of `span` milliseconds.
+    /// - Returns: Whether there is room for more.
     mutating func extend(by newer: ConfirmTrack, atMost span: Double) -> Bool {
         let limit = Int(span / Self.width)
         guard buckets.count < limit, !buckets.isEmpty else { return false }
-        let shift = Int(((newer.start - start) / Self.width).rounded().clamped)
+        let shift = bucketIndex(nearest: newer.start)
         for (offset, count) in newer.buckets.enumerated() where shift + offset >= buckets.count - 1 {
             let index = shift + offset
             guard index < limit else { break }
@@ -70,15 +73,20 @@ package struct ConfirmTrack: Hashable, Sendable {
     /// Time of the beginning of a bucket.
     func time(of bucket: Int) -> Double { start + Double(bucket) * Self.width }
 
-    /// Confirms between two times; nil if nothing was recorded between them.
+    /// The index of the bucket whose beginning is nearest to a time. It may lie outside the track.
+    private func bucketIndex(nearest time: Double) -> Int { Int(((time - start) / Self.width).rounded().clamped) }
+
+    /// The number of confirms between two times; nil if nothing was recorded between them.
     package func sum(from: Double, to: Double) -> Int? {
-        let startIndex = max(0, Int(((from - start) / Self.width).rounded().clamped))
-        let endIndex = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
+        let startIndex = max(0, bucketIndex(nearest: from))
+        let endIndex = min(buckets.count, bucketIndex(nearest: to))
         guard startIndex < endIndex else { return nil }
         let recordedCounts = buckets[startIndex..<endIndex].compactMap { $0 }
+        // The counts come from the endpoint, so let an overflow wrap rather than trap.
         return recordedCounts.isEmpty ? nil : recordedCounts.reduce(0) { $0.addingReportingOverflow($1).partialValue }
     }
 
+    /// The start time of the first bucket after `time` that has a confirm; nil if there is none.
     func firstConfirm(after time: Double) -> Double? {
         buckets.indices.first { self.time(of: $0) > time && (buckets[$0] ?? 0) > 0 }.map(self.time)
     }

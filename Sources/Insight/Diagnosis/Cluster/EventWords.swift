@@ -10,7 +10,7 @@ extension ClusterTimeline.Event {
     /// The queue that the event is about, or else its node, or else the console.
     package var subject: String { queue ?? (node.isEmpty ? "console" : node) }
 
-    /// What happened, in words that follow the subject.
+    /// What happened, as text to show after ``subject``, such as "went silent" or "leader lost".
     package var words: String {
         let term = term.map { ", term \($0)" } ?? ""
         if case .link(_, let other, let fault)? = fault {
@@ -25,39 +25,39 @@ extension ClusterTimeline.Event {
         }
         // Events from Warren's own cluster already describe what happened to a node, so use their text.
         if state == nil, [.nodeDown, .nodeUp, .nodeServing].contains(kind), !text.isEmpty { return text }
-        let base: String
+        let phrase: String
         switch kind {
-        case .nodeDown where state == .silent: base = "went silent"
-        case .nodeDown where state == .stopped: base = "was stopped"
-        case .nodeDown: base = "is down"
-        case .nodeUp: base = "starts"
-        case .nodeServing: base = "is back in service"
-        case .minority: base = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
-        case .drained: base = "goes into maintenance"
+        case .nodeDown where state == .silent: phrase = "went silent"
+        case .nodeDown where state == .stopped: phrase = "was stopped"
+        case .nodeDown: phrase = "is down"
+        case .nodeUp: phrase = "starts"
+        case .nodeServing: phrase = "is back in service"
+        case .minority: phrase = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
+        case .drained: phrase = "goes into maintenance"
         case .cut where isOfOneLink: return text + " is cut"
-        case .cut: base = "cut off"
+        case .cut: phrase = "cut off"
         case .healed where isOfOneLink: return text + " works again"
-        case .healed: base = "its links work again"
+        case .healed: phrase = "its links work again"
         case .leaderLost where queue == nil: return "is no longer the metadata leader"
         case .leaderElected where queue == nil: return "is the metadata leader" + term
-        case .leaderLost: base = "leader lost"
-        case .leaderElected: base = "\(node) elected" + term
-        case .promoted: base = "mirror \(node) promoted"
-        case .unavailable: base = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
-        case .available: base = "back on \(node)"
-        case .caughtUp: base = queue == nil ? "has caught up" : "\(node) has caught up"
-        case .mirrorLost: base = "continues without mirror \(node)"
-        case .dataLost: base = "\(node) has lost its data, starts empty"
-        case .joined: base = "joined the cluster"
-        case .removed: base = "was removed from the cluster"
+        case .leaderLost: phrase = "leader lost"
+        case .leaderElected: phrase = "\(node) elected" + term
+        case .promoted: phrase = "mirror \(node) promoted"
+        case .unavailable: phrase = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
+        case .available: phrase = "back on \(node)"
+        case .caughtUp: phrase = queue == nil ? "has caught up" : "\(node) has caught up"
+        case .mirrorLost: phrase = "continues without mirror \(node)"
+        case .dataLost: phrase = "\(node) has lost its data, starts empty"
+        case .joined: phrase = "joined the cluster"
+        case .removed: phrase = "was removed from the cluster"
         case .restarted:
             // Adding 999 ms rounds up to whole seconds.
             let maxDowntime = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty)))
             return "has restarted, as its uptime shows; it was down for up to \(maxDowntime)"
-        case .split: base = "split brain: the network is back, but the two sides still run separately"
-        case .observed: base = observation
+        case .split: phrase = "split brain: the network is back, but the two sides still run separately"
+        case .observed: phrase = observation
         }
-        return [base + uncertainty, text].filter { !$0.isEmpty }.joined(separator: "; ")
+        return [phrase + uncertainty, text].filter { !$0.isEmpty }.joined(separator: "; ")
     }
 
     /// A suffix such as " (or up to 5s earlier)". An event is dated when it was seen, but it may have happened at any
@@ -67,6 +67,7 @@ extension ClusterTimeline.Event {
         return " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
     }
 
+    /// The text of an `observed` event, which records a state that was found rather than a change that was seen.
     private var observation: String {
         if node.isEmpty { return "monitoring interrupted: no node answered, or the console was not running" }
         guard let state, state != .unknown else { return "its state is no longer known" }
@@ -88,6 +89,7 @@ extension Incident {
         case (.nodeDown, _): break
         default: return "lost its leader"
         }
+        // An injected fault determines the node's state. Otherwise use the state in the event, or else the current one.
         let stateAfterFailure = cause.fault == nil ? (cause.state ?? state) : cause.state(after: .running)
         return switch stateAfterFailure {
         case .crashed: "crashed"

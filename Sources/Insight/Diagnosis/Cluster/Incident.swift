@@ -17,29 +17,29 @@ package struct Incident: Hashable, Sendable {
     /// The maximum time between two failures that count as one incident, in milliseconds. Isolating a node, for
     /// example, cuts each of its links at almost the same time.
     static let sameCauseSpan = 100.0
-    /// A leader or a majority that is lost within this time after an incident is a consequence of that incident,
-    /// milliseconds.
+    /// A leader or a majority that is lost within this many milliseconds after an incident is a consequence of that
+    /// incident.
     package static let consequenceSpan = 5_000.0
     /// How many milliseconds of confirms before an incident are treated as part of the incident.
     package static let leadTime = 500.0
     /// A pause in confirms is attributed to an incident if it begins within this many milliseconds after the incident.
     package static let maxPauseDelay = 1_500.0
 
-    /// A repair that ends within this time after an incident is shown in one chart with the incident, milliseconds. A
-    /// cluster that records its confirms keeps them for only a minute.
+    /// A repair that ends within this many milliseconds after an incident is shown in the same chart. The limit exists
+    /// because a cluster keeps its confirms for only a minute.
     package static let repairSpan = 50_000.0
     /// The events of one repair are at most this far apart.
     fileprivate static let repairLength: Milliseconds = 20_000
 
     /// Whether this incident is the loss of a leader on `node`, shortly before `time`.
-    fileprivate func isOfLeader(_ node: String, before time: Double) -> Bool {
+    fileprivate func isLeaderLoss(on node: String, shortlyBefore time: Double) -> Bool {
         cause.kind == .leaderLost && cause.node == node && time - at <= Self.consequenceSpan
     }
 }
 
 extension ClusterLog {
-    /// The time from the first to the last event of the newest repair after an incident, such as a restart; nil if
-    /// nothing was repaired yet.
+    /// When the latest recovery from an incident took place: the time from the first to the last of a series of events
+    /// in which nodes came back or links healed. Nil if there has been no such event yet.
     package func repair(after incident: Incident) -> ClosedRange<Double>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
         guard let repairEnd = repairs.last?.at,
@@ -63,7 +63,8 @@ extension ClusterLog {
         return longestWatched ?? queues.first
     }
 
-    /// The restarts of an incident that only the uptimes of its nodes have shown; empty for any other incident.
+    /// The restart events that make up an incident, if the incident was detected only from the uptimes of its nodes;
+    /// empty for any other incident.
     package func restarts(in incident: Incident) -> [ClusterTimeline.Event] {
         guard incident.cause.kind == .restarted else { return [] }
         return events.filter { $0.kind == .restarted && $0.at >= incident.at && $0.earliest <= incident.at }
@@ -74,18 +75,21 @@ extension ClusterLog {
         restarts(in: incident).first { queue.members == [$0.node] }
     }
 
-    /// Whether a queue is down, or was down after an incident: no member could take over.
+    /// Whether a queue is down now, or has been down since an incident began. A queue is down if no member can take
+    /// over, so an election does not count.
     package func wasDown(_ queue: Queue, after incident: Incident?) -> Bool {
-        if queue.leader == nil, !queue.isReplicated, !queue.isLeaderUnknown(at: now) { return true }
+        let hasLostOnlyNode = queue.leader == nil && !queue.isReplicated && !queue.isLeaderUnknown(at: now)
+        if hasLostOnlyNode { return true }
         guard let incident else { return false }
         if restart(of: queue, in: incident) != nil { return true }
         return periods(of: queue).contains { $0.state == .down && ($0.end?.at ?? .infinity) >= incident.earliest }
     }
 
-    /// The incidents of the cluster, oldest first.
+    /// The incidents of the cluster, oldest first. Failures that happen together, or that follow from an earlier one,
+    /// are grouped into one incident.
     package var incidents: [Incident] {
         var incidents: [Incident] = []
-        var lastCauseAt = -Double.infinity
+        var lastFailureAt = -Double.infinity
         let restarts = events.filter { $0.kind == .restarted }
         for event in events {
             // While restarted nodes come back one by one, they briefly cannot reach each other. Such events belong to
@@ -99,16 +103,16 @@ extension ClusterLog {
                     incidents.last.map { $0.cause.kind == .restarted && event.earliest <= $0.at } == true
                 if !continuesLastIncident { incidents.append(Incident(cause: event)) }
             case _ where isPartOfRestart: break
-            case .nodeDown where incidents.last?.isOfLeader(event.node, before: event.at) == true:
+            case .nodeDown where incidents.last?.isLeaderLoss(on: event.node, shortlyBefore: event.at) == true:
                 // Polls may show the new leader before they show that the old leader's node is down: this is the same
                 // incident.
-                lastCauseAt = event.at
+                lastFailureAt = event.at
             case .nodeDown, .cut:
-                if event.at - lastCauseAt > Incident.sameCauseSpan { incidents.append(Incident(cause: event)) }
-                lastCauseAt = event.at
+                if event.at - lastFailureAt > Incident.sameCauseSpan { incidents.append(Incident(cause: event)) }
+                lastFailureAt = event.at
             case .minority, .leaderLost:
-                guard event.at - (incidents.last?.at ?? -.infinity) > Incident.consequenceSpan else { continue }
-                incidents.append(Incident(cause: event))
+                let timeSinceLastIncident = event.at - (incidents.last?.at ?? -.infinity)
+                if timeSinceLastIncident > Incident.consequenceSpan { incidents.append(Incident(cause: event)) }
             default: break
             }
         }

@@ -2,23 +2,27 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The rules that turn responses into node states. A node is never blamed for one late response, for a failure of the
-/// console's own network, or only on the report of a node that has no majority. A report "finds" a node if it shows the
-/// node as reachable, and "misses" it if it shows the node as unreachable.
+/// console's own network, or only on the report of a node that has no majority.
+///
+/// A report "finds" a node if it shows the node as reachable, and "misses" it if it shows the node as unreachable. In
+/// these functions, `old` is the node as it was last judged, and `misses` are the reports in which a majority has
+/// missed it, oldest first.
 extension NodeEvidence {
     /// A state that the evidence shows.
     struct Verdict {
         var state: NodeState
         /// The times of the first and of the latest evidence for the state.
         var since, seenAt: Double
-        /// When the node was last seen to be well.
+        /// When the node was last seen to be healthy.
         var notBefore: Double?
+        /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
         var evidence = ""
         var seenFrom: String?
     }
 
     /// The minimum time between two answers for their order to be trusted. If they are closer together, either one may
     /// show the earlier state.
-    private static let margin: Milliseconds = 500
+    private static let orderMargin: Milliseconds = 500
     /// How long a node that answers again may take to reach the others.
     static let reconnectTime: Milliseconds = 4_000
     /// How long a node that has returned may take to join the others and to start its members.
@@ -33,8 +37,8 @@ extension NodeEvidence {
     private static let linkLifetime: Milliseconds = 20_000
     /// How long a node may refuse connections, without a report from a peer, before its state is unknown.
     private static let refusalWait: (usual: Milliseconds, whileStalled: Milliseconds) = (5_000, 15_000)
-    /// A node counts as stopped on purpose if its queue members were seen stopped within `afterRunning` of last
-    /// running, and at most `beforeMiss` before the node was first missed.
+    /// A node counts as stopped on purpose if its queue members stopped just before it disappeared: within
+    /// `afterRunning` of when they were last seen running, and at most `beforeMiss` before the node was first missed.
     private static let cleanStop: (afterRunning: Milliseconds, beforeMiss: Milliseconds) = (6_000, 3_000)
     /// How long to wait for a report of the members, which shows whether a missing node was stopped on purpose.
     private static let memberReportWait: Milliseconds = 2_000
@@ -63,21 +67,22 @@ extension NodeEvidence {
     private static let recentReportCount = 12
     private static let outOfService = "reports that it is not in service"
 
-    /// The state that the evidence shows for a node; nil while the evidence is inconclusive.
+    /// The state that the evidence shows for a node; nil while the evidence is inconclusive. The first rule that
+    /// applies decides.
     ///
     /// - Parameters:
     ///   - old: The node as it was last judged.
-    ///   - seenAt: When its last known state was last seen.
-    ///   - wasWell: Whether that state was running or draining.
+    ///   - lastSeenAt: The time of the latest evidence for its last known state.
+    ///   - wasServing: Whether that state was running or draining.
     ///   - cluster: All nodes as they were last judged.
-    func verdict(on old: ClusterNode, seenAt: Double, wasWell: Bool, in cluster: Cluster) -> Verdict? {
+    func verdict(on old: ClusterNode, lastSeenAt: Double, wasServing: Bool, in cluster: Cluster) -> Verdict? {
         let misses = sureMisses(of: old, in: cluster)
         if let verdict = strayVerdict(old, misses) { return verdict }
         if let verdict = unresponsiveVerdict(old, misses) { return verdict }
         if let verdict = splitBrainVerdict(old) { return verdict }
-        if let verdict = missedVerdict(old, misses, seenAt: seenAt) { return verdict }
+        if let verdict = missedVerdict(old, misses, lastSeenAt: lastSeenAt) { return verdict }
         if let verdict = minorityVerdict(old, in: cluster) { return verdict }
-        return misses.isEmpty ? servingVerdict(old, seenAt: seenAt, wasWell: wasWell) : nil
+        return misses.isEmpty ? servingVerdict(old, lastSeenAt: lastSeenAt, wasServing: wasServing) : nil
     }
 
     // MARK: Reading the reports
@@ -85,8 +90,8 @@ extension NodeEvidence {
     /// The reports that came after the last one in which a majority reached the node. `isList` selects node lists or
     /// reports of queue members.
     private func reports(sinceFinding name: String, isList: Bool) -> [Report] {
-        let ofKind = reports.reversed().lazy.filter { $0.isList == isList }
-        return ofKind.prefix { !($0.isOfMajority && $0.finds(name)) }.reversed()
+        let newestFirst = reports.reversed().lazy.filter { $0.isList == isList }
+        return newestFirst.prefix { !($0.isOfMajority && $0.finds(name)) }.reversed()
     }
 
     /// The reports in which a majority has missed a node since it was last found, oldest first; empty if there are too
@@ -98,7 +103,7 @@ extension NodeEvidence {
         let isInCutLink = isEndOfCutLink(name, in: cluster)
         let memberMisses = sureMisses(of: node, inLists: false, isInCutLink: isInCutLink)
         let listMisses = sureMisses(of: node, inLists: true, isInCutLink: isInCutLink)
-        return (memberMisses + listMisses).sorted { $0.from < $1.from }
+        return (memberMisses + listMisses).sorted { $0.requestedAt < $1.requestedAt }
     }
 
     /// Whether a node is known, or seems, to be at one end of a cut link.
@@ -106,8 +111,11 @@ extension NodeEvidence {
         if cluster.cutLinks.contains(where: { $0.between.contains(name) }) { return true }
         // Behind a load balancer, the two ends of a cut link take turns to miss each other.
         return reports.contains { report in
-            report.observer.isEmpty && report.isOfMajority && report.finds(name)
-                && cluster.nodes.contains { $0.isServing && report.misses($0.name) && ($0.since ?? 0) < report.from }
+            guard report.isViaBalancer, report.isOfMajority, report.finds(name) else { return false }
+            return cluster.nodes.contains { peer in
+                let wasServingAtReport = peer.isServing && (peer.since ?? 0) < report.requestedAt
+                return wasServingAtReport && report.misses(peer.name)
+            }
         }
     }
 
@@ -121,7 +129,8 @@ extension NodeEvidence {
         if node.isAway { return misses }
         // Ignore misses in member reports if a node list has found the node since, because a single queue member may
         // just be slow.
-        if !isList, reports.contains(where: { $0.isList && $0.finds(name) && $0.from >= firstMiss.from }) {
+        if !isList, reports.contains(where: { $0.isList && $0.finds(name) && $0.requestedAt >= firstMiss.requestedAt })
+        {
             return []
         }
         // If another peer has just found the node, wait for that peer's next report before blaming the node.
@@ -130,7 +139,7 @@ extension NodeEvidence {
         let failsHeartbeats = heartbeatRuns[name]?.fails == true
         if awaitsPeer, !failsHeartbeats { return [] }
 
-        let hasKnownObserver = misses.contains { !$0.observer.isEmpty }
+        let hasKnownObserver = misses.contains { !$0.isViaBalancer }
         let requiredMisses =
             if hasKnownObserver {
                 lastMiss.reaches[name] == .gone ? Self.minMisses.ifGone : Self.minMisses.ifSilent
@@ -143,38 +152,46 @@ extension NodeEvidence {
         return hasTimedOut ? misses : []
     }
 
-    /// Whether a peer found the node shortly before the last of these misses, and has not missed it since.
+    /// Whether a peer that still answers the console reached the node less than `wait` before the last of these misses,
+    /// and has not missed it since.
     private func hasPeerJustFound(_ name: String, despite misses: [Report], within wait: Milliseconds) -> Bool {
         guard let lastMiss = misses.last else { return false }
         return reports.contains { report in
-            let isFromPeer = !report.observer.isEmpty && report.observer != name
+            let isFromPeer = !report.isViaBalancer && report.observer != name
             guard report.isList == lastMiss.isList, report.isOfMajority, isFromPeer, report.finds(name) else {
                 return false
             }
-            guard lastMiss.from - report.from < wait, heartbeatRuns[report.observer]?.fails != true else {
-                return false
-            }
-            let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.observer.isEmpty }
+            let isRecent = lastMiss.requestedAt - report.requestedAt < wait
+            let hasPeerFailed = heartbeatRuns[report.observer]?.fails == true
+            guard isRecent, !hasPeerFailed else { return false }
+            let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.isViaBalancer }
             return !peerMayHaveMissedIt
         }
     }
 
-    /// The reports in which a node has had no majority since it last had one, oldest first.
+    /// The reports that show a node on a side without a majority, since the last one that showed it with a majority,
+    /// oldest first. Node lists and reports of queue members are searched separately.
     private func minorityReports(of name: String) -> [Report] {
         guard reports.contains(where: { $0.standing == .minority }) else { return [] }
         let decidedReports = reports.filter { $0.standing != .undecided && $0.reaches[name]?.isMiss == false }
-        return [false, true].flatMap { isList in
-            decidedReports.reversed().filter { $0.isList == isList }.prefix { $0.standing == .minority }
-        }.sorted { $0.from < $1.from }
+        var latestInMinority: [Report] = []
+        for isList in [false, true] {
+            let newestFirst: [Report] = decidedReports.reversed().filter { $0.isList == isList }
+            latestInMinority += newestFirst.prefix { $0.standing == .minority }
+        }
+        return latestInMinority.sorted { $0.requestedAt < $1.requestedAt }
     }
 
     /// Whether a node answered the console's heartbeats both before and after one of these reports was requested, which
     /// proves that it was running at the time of that report.
     private func hasAnswered(_ name: String, during reports: [Report]) -> Bool {
-        guard let pulse = heartbeatRuns[name], pulse.answer == .answers else { return false }
-        return reports.contains { pulse.since + Self.margin < $0.from && pulse.askedAt > $0.from + Self.margin }
+        guard let run = heartbeatRuns[name], run.answer == .answers else { return false }
+        return reports.contains {
+            run.since + Self.orderMargin < $0.requestedAt && run.askedAt > $0.requestedAt + Self.orderMargin
+        }
     }
 
+    /// The latest report of queue members that mentions a node.
     private func lastMemberReport(_ name: String) -> Report? { reports.last { !$0.isList && $0.reaches[name] != nil } }
 
     /// The one node that made all of these reports; nil if several did, and empty if the observer is unknown.
@@ -188,45 +205,64 @@ extension NodeEvidence {
     /// The verdict for a node that has left its cluster and lists only itself. Nil if its peers have reported it as
     /// unreachable since then, or if it has stopped answering heartbeats.
     private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let times = listedAloneTimes[old.name], names.count > 1, (misses.last?.from ?? 0) <= times.upperBound,
-            heartbeatRuns[old.name]?.isConfirmed != true
-        else { return nil }
+        guard let times = listedAloneTimes[old.name], names.count > 1 else { return nil }
+        let wasMissedSince = (misses.last?.requestedAt ?? 0) > times.upperBound
+        let failsHeartbeats = heartbeatRuns[old.name]?.isConfirmed == true
+        guard !wasMissedSince, !failsHeartbeats else { return nil }
         return Verdict(
             state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[old.name],
             evidence: "lists only itself, as after a start with an empty data directory")
     }
 
-    /// The verdict for a node that does not respond to the console, and that no peer has reached since.
+    /// The verdict for a node that fails the console's heartbeats, and that no peer has reached since. Nil if the
+    /// heartbeats succeed, or if the failure is not certain yet.
     private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let pulse = heartbeatRuns[old.name], pulse.fails else { return nil }
-        let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
-        let firstLoss = firstPeerLoss(of: old.name, during: pulse)
-        let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? firstLoss : nil)
+        guard let run = heartbeatRuns[old.name], run.fails else { return nil }
+        let failingSince = run.since + (run.answer == .silent ? Self.orderMargin : 0)
+        // Look for a peer that confirms the failure. One without a majority counts only after repeated failures.
+        let firstLoss = firstPeerLoss(of: old.name, during: run)
+        let miss = misses.first { $0.receivedAt >= run.since } ?? (run.isConfirmed ? firstLoss : nil)
         let isMissed = miss != nil
-        // Without a peer that misses the node, the heartbeats must have failed repeatedly, and no peer may have reached
-        // the node since they began to fail.
+        // Without such a peer, the heartbeats must have failed repeatedly, and no peer may have reached the node since
+        // they began to fail.
         if !isMissed {
-            guard pulse.isConfirmed else { return nil }
-            if reports.contains(where: { $0.from >= since && $0.finds(old.name) }) { return nil }
+            guard run.isConfirmed else { return nil }
+            if reports.contains(where: { $0.requestedAt >= failingSince && $0.finds(old.name) }) { return nil }
         }
         // Date the failure from the first failed heartbeat if the heartbeats alone prove it, or else from the miss.
-        let isProvenByHeartbeats = pulse.isConfirmed && (foundAt[old.name] ?? 0) < since
-        let missedAt = isProvenByHeartbeats ? 0 : (miss?.from ?? 0)
-        var verdict = Verdict(
-            state: .silent, since: max(pulse.since, missedAt),
-            seenAt: pulse.askedAt, notBefore: [pulse.answeredAt, foundAt[old.name]].compactMap { $0 }.max(),
+        let isProvenByHeartbeats = run.isConfirmed && (foundAt[old.name] ?? 0) < failingSince
+        let missedAt = isProvenByHeartbeats ? 0 : (miss?.requestedAt ?? 0)
+        let lastHealthyAt = [run.answeredAt, foundAt[old.name]].compactMap { $0 }.max()
+        let silentVerdict = Verdict(
+            state: .silent, since: max(run.since, missedAt), seenAt: run.askedAt, notBefore: lastHealthyAt,
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
-        // The node counts as silent, unless it refuses connections or is already known to have stopped running.
-        let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
-        guard pulse.answer == .refused || hasEnded else { return verdict }
+        guard run.answer == .refused || isKnownNotToRun(old) else { return silentVerdict }
+        return notRunningVerdict(old, misses, refining: silentVerdict, run: run, isMissed: isMissed)
+    }
+
+    /// Whether a node was judged to be down or stopped on more than the report of a single observer.
+    private func isKnownNotToRun(_ node: ClusterNode) -> Bool {
+        [.down, .stopped].contains(node.state) && node.seenFrom == nil
+    }
+
+    /// The verdict for an unresponsive node that refuses connections, or that is already known not to run: `down`,
+    /// `stopped`, or `unknown` if nothing confirms the refusals. Nil while waiting for a peer's report.
+    ///
+    /// - Parameters:
+    ///   - silentVerdict: Supplies the times of the failure.
+    ///   - isMissed: Whether a peer has also reported the node as unreachable.
+    private func notRunningVerdict(
+        _ old: ClusterNode, _ misses: [Report], refining silentVerdict: Verdict, run: HeartbeatRun, isMissed: Bool
+    ) -> Verdict? {
+        var verdict = silentVerdict
         // A refused connection alone does not prove that the node is down, because a drained node refuses them too.
-        let isGoneUndrained = memberGoneAt > pulse.since && drained[old.name] == nil
-        guard isMissed || hasEnded || isGoneUndrained else {
+        let isGoneUndrained = memberGoneAt > run.since && drained[old.name] == nil
+        guard isMissed || isKnownNotToRun(old) || isGoneUndrained else {
             verdict.state = .unknown
-            verdict.since = pulse.askedAt
+            verdict.since = run.askedAt
             verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
             let wait = reports.contains(where: \.wasStalled) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
-            return pulse.askedAt - pulse.since > wait ? verdict : nil
+            return run.askedAt - run.since > wait ? verdict : nil
         }
         guard let state = stoppedOrDown(old, misses) else { return nil }
         verdict.state = state
@@ -236,35 +272,37 @@ extension NodeEvidence {
 
     /// The first report that shows a node as gone while its heartbeats fail. Even a peer without a majority can confirm
     /// the failure, provided that it could reach the node until the failure began.
-    private func firstPeerLoss(of name: String, during pulse: Pulse) -> Report? {
-        let newestFirst = reports.reversed().filter { $0.reaches[name] != nil && $0.to >= pulse.since }
+    private func firstPeerLoss(of name: String, during run: HeartbeatRun) -> Report? {
+        let newestFirst = reports.reversed().filter { $0.reaches[name] != nil && $0.receivedAt >= run.since }
         let reportsSinceLastFound = newestFirst.prefix { !$0.finds(name) }
         return reportsSinceLastFound.last { report in
             guard report.reaches[name] == .gone else { return false }
             let linkWorkedAt = links[Pair(report.observer, name)]?.workedAt ?? 0
-            return linkWorkedAt > pulse.since - Self.linkLifetime
+            return linkWorkedAt > run.since - Self.linkLifetime
         }
     }
 
-    /// Whether a node that no longer runs is `stopped` on purpose or `down`; nil while waiting for the answer that
-    /// decides it.
+    /// Decides whether a node that no longer runs was `stopped` on purpose or is `down`. Nil while waiting for a report
+    /// of its queue members, which would show the difference.
     private func stoppedOrDown(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
         if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
         guard old.state == .running, let memberReport = lastMemberReport(old.name), let firstMiss = misses.first,
             let lastMiss = misses.last
         else { return .down }
-        // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
-        if let times = stopped[old.name], firstMiss.from - times.upperBound < Self.cleanStop.beforeMiss,
+        // If its members stopped just before the node disappeared, RabbitMQ has stopped before its Erlang VM, as in
+        // `rabbitmqctl stop_app` or a shutdown.
+        if let times = stopped[old.name], firstMiss.requestedAt - times.upperBound < Self.cleanStop.beforeMiss,
             times.lowerBound - (dataProvenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
         {
             return .stopped
         }
         let awaitsMemberReport =
-            memberReport.from < firstMiss.from && lastMiss.from - memberReport.from < Self.memberReportWait
+            memberReport.requestedAt < firstMiss.requestedAt
+            && lastMiss.requestedAt - memberReport.requestedAt < Self.memberReportWait
         return awaitsMemberReport ? nil : .down
     }
 
-    /// The verdict for a node on the smaller side of a split brain.
+    /// The verdict for a node that has not rejoined at least half of the cluster since a partition (split brain).
     private func splitBrainVerdict(_ old: ClusterNode) -> Verdict? {
         guard let separatedPeers = partitions[old.name], separatedPeers.count * 2 >= names.count, let listedAt else {
             return nil
@@ -274,43 +312,40 @@ extension NodeEvidence {
             evidence: "has not rejoined \(separatedPeers.listed) since a partition")
     }
 
-    /// The verdict for a node that a majority cannot reach.
-    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
+    /// The verdict for a node that a majority cannot reach; nil if there are no misses, or while they are inconclusive.
+    /// The node is cut off if its own reports or its heartbeats show that it still runs. If the console cannot poll it,
+    /// it is silent, down or stopped. `lastSeenAt` is the time of the latest evidence for its last known state.
+    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], lastSeenAt: Double) -> Verdict? {
         let name = old.name
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
-        let isLate = firstMiss.wasStalled && wasAnotherMissed(than: name, before: firstMiss)
+        let wasStalledByAnother = firstMiss.wasStalled && wasAnotherMissed(than: name, before: firstMiss)
         var verdict = Verdict(
-            state: .cutOff, since: isLate ? firstMiss.to : firstMiss.from, seenAt: lastMiss.from,
-            notBefore: foundAt[name],
+            state: .cutOff, since: wasStalledByAnother ? firstMiss.receivedAt : firstMiss.requestedAt,
+            seenAt: lastMiss.requestedAt, notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
-        // Whether the node's own minority report shows that it is cut off rather than frozen. That report takes longer
-        // than those of its peers, and proves nothing if it was made before or after a freeze.
-        func provesCutOff(_ ownReport: Report) -> Bool {
-            if old.state != .silent || ownReport.from > seenAt { return true }
-            return minorityReports(of: name).contains { $0.from > (old.since ?? 0) && $0.to < lastMiss.from }
-        }
-        // The node itself reports that it has no majority, so it is running but cut off.
-        if let ownReport = minorityReports(of: name).last, ownReport.to > firstMiss.from,
-            heartbeatRuns[name]?.fails != true,
-            provesCutOff(ownReport)
-        {
-            if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.from, ownReport.from) }
-            let mayBeStarting = [.down, .stopped].contains(old.state) && ownReport.from - seenAt < Self.minCutOffDelay
+
+        if let ownReport = reportShowingCutOff(old, firstMiss: firstMiss, lastMiss: lastMiss, lastSeenAt: lastSeenAt) {
+            if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.requestedAt, ownReport.requestedAt) }
+            let wasNotRunning = old.state == .down || old.state == .stopped
+            let mayBeStarting = wasNotRunning && ownReport.requestedAt - lastSeenAt < Self.minCutOffDelay
             return mayBeStarting ? nil : verdict
         }
+
+        // If several peers miss a node that the console does not poll, they are treated as one unknown observer.
         verdict.seenFrom = soleObserver(of: misses) ?? (heartbeatRuns[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
         // If the console polls the node directly, the heartbeats show whether it is running.
-        if let pulse = heartbeatRuns[name] {
-            if pulse.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
-                return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
+        if let run = heartbeatRuns[name] {
+            if run.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
+                return Verdict(state: .starting, since: run.since, seenAt: run.askedAt, evidence: Self.outOfService)
             }
             // A node that has just returned answers before it has joined the others.
-            let isJoining = old.isAway && old.state != .cutOff && lastMiss.from - pulse.since < Self.reconnectTime
+            let isJoining = old.isAway && old.state != .cutOff && lastMiss.requestedAt - run.since < Self.reconnectTime
             verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
+
         // Only the peers' reports are left to tell a silent node from one that is down. A stalled list does not say
         // which of the missing nodes it waited for, so it may have been this one.
         let mayHaveStalledList = lastMiss.wasStalled && ![.down, .stopped].contains(old.state)
@@ -324,32 +359,58 @@ extension NodeEvidence {
         return verdict
     }
 
-    /// Whether, just before a report was asked for, some node was missed while this one was still found.
+    /// The latest report that shows a node without a majority, if it proves that the node was running while its peers
+    /// missed it, and so is cut off rather than down or frozen. Otherwise nil.
+    private func reportShowingCutOff(_ old: ClusterNode, firstMiss: Report, lastMiss: Report, lastSeenAt: Double)
+        -> Report?
+    {
+        let ownReports = minorityReports(of: old.name)
+        guard let latest = ownReports.last, latest.receivedAt > firstMiss.requestedAt,
+            heartbeatRuns[old.name]?.fails != true
+        else {
+            return nil
+        }
+        // A silent node may have been frozen, and a report from before or after the freeze proves nothing. So the
+        // report must be newer than the last evidence of silence, or one must fall entirely within the silence.
+        if old.state != .silent || latest.requestedAt > lastSeenAt { return latest }
+        let hasReportedWhileSilent = ownReports.contains {
+            $0.requestedAt > (old.since ?? 0) && $0.receivedAt < lastMiss.requestedAt
+        }
+        return hasReportedWhileSilent ? latest : nil
+    }
+
+    /// Whether another node was already unreachable just before `report` was requested, while `name` was still reached.
     private func wasAnotherMissed(than name: String, before report: Report) -> Bool {
-        reports.contains {
-            $0.from < report.from && $0.to > report.from - Self.waitTime && $0.hasMiss && $0.finds(name)
+        reports.contains { earlier in
+            let isJustBefore =
+                earlier.requestedAt < report.requestedAt && earlier.receivedAt > report.requestedAt - Self.waitTime
+            return isJustBefore && earlier.hasMiss && earlier.finds(name)
         }
     }
 
-    /// The verdict for a node that cannot reach a majority, or that is missed only by nodes without a majority.
+    /// The verdict for a node that cannot reach a majority, or that is missed only by nodes without a majority. It is
+    /// `cutOff` if a peer that it cannot reach is known to run, and `minority` if that is not known. Nil if neither
+    /// applies, or while the reports are inconclusive.
     private func minorityVerdict(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
         let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
-        let ownReports = sightings.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
+        let ownReports = sightings.filter { $0.isViaBalancer ? showsOneSide($0) : $0.observer == old.name }
         if ownReports.isEmpty, !sightings.isEmpty { return besideMinorityVerdict(old, foundIn: sightings) }
         guard let first = ownReports.first, let last = ownReports.last else {
-            return stillAway(old)
+            return stillAwayVerdict(old)
         }
         // Require a second report, or one that waited for a silent peer. The node must also not be failing its
         // heartbeats.
         guard ownReports.count > 1 || last.wasStalled, heartbeatRuns[old.name]?.fails != true else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
-        var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
+        var verdict = Verdict(
+            state: .cutOff, since: first.requestedAt, seenAt: last.requestedAt, notBefore: foundAt[old.name])
         // If a peer that this node cannot reach is known to be running, the network between them is cut.
         let livePeers = missedPeers.filter { peer in
-            let wasUp = [.running, .draining, .cutOff].contains(peer.state) && (peer.since ?? 0) < last.from
+            let wasUp = [.running, .draining, .cutOff].contains(peer.state) && (peer.since ?? 0) < last.requestedAt
             if wasUp, hasAnswered(peer.name, during: ownReports) { return true }
-            return old.state == .cutOff && (foundAt[peer.name] ?? 0) > first.from
+            let isPeerWithMajority = (foundAt[peer.name] ?? 0) > first.requestedAt
+            return old.state == .cutOff && isPeerWithMajority
         }
         if !livePeers.isEmpty {
             verdict.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
@@ -364,7 +425,7 @@ extension NodeEvidence {
         }
         // If nothing shows whether an unreachable peer is running, all that is known is that this node has no majority.
         let hasUncheckedPeer = missedPeers.contains {
-            heartbeatRuns[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.from
+            heartbeatRuns[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.requestedAt
         }
         guard hasUncheckedPeer else { return nil }
         verdict.state = .minority
@@ -374,13 +435,16 @@ extension NodeEvidence {
 
     /// Confirms the state of an unavailable node that the console cannot poll directly, if the reports still show it as
     /// unreachable and none has reached it since that state began.
-    private func stillAway(_ old: ClusterNode) -> Verdict? {
-        guard [.down, .stopped, .silent].contains(old.state), heartbeatRuns[old.name] == nil,
-            let last = reports.last(where: { $0.misses(old.name) }),
-            !reports.contains(where: { $0.finds(old.name) && $0.from > (old.since ?? 0) })
+    private func stillAwayVerdict(_ old: ClusterNode) -> Verdict? {
+        let isPolled = heartbeatRuns[old.name] != nil
+        guard [.down, .stopped, .silent].contains(old.state), !isPolled,
+            let last = reports.last(where: { $0.misses(old.name) })
         else { return nil }
+        let wasReachedSince = reports.contains { $0.finds(old.name) && $0.requestedAt > (old.since ?? 0) }
+        guard !wasReachedSince else { return nil }
         return Verdict(
-            state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
+            state: old.state, since: last.requestedAt, seenAt: last.requestedAt, evidence: old.evidence,
+            seenFrom: last.observer)
     }
 
     /// Whether all the nodes that a report reaches are on the same side of a partition. They are not if another report
@@ -388,9 +452,9 @@ extension NodeEvidence {
     private func showsOneSide(_ report: Report) -> Bool {
         let foundNodes = report.reaches.keys.filter(report.finds)
         let missedNodes = report.reaches.keys.filter(report.misses)
-        return !reports.contains {
-            foundNodes.contains(where: $0.finds) && foundNodes.contains(where: $0.misses)
-                && missedNodes.contains(where: $0.finds)
+        return !reports.contains { other in
+            let splitsFoundNodes = foundNodes.contains(where: other.finds) && foundNodes.contains(where: other.misses)
+            return splitsFoundNodes && missedNodes.contains(where: other.finds)
         }
     }
 
@@ -398,33 +462,36 @@ extension NodeEvidence {
     /// still reach the nodes that the peer cannot. Nil if the peer is not known, or if this node is polled too, because
     /// then its own answer will decide.
     private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
-        guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.wasStalled,
-            !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
-        else { return nil }
+        guard let first = sightings.first, let last = sightings.last else { return nil }
+        let hasEnoughReports = sightings.count > 1 || last.wasStalled
+        let reportsForItself = reports.contains { $0.observer == old.name }
+        guard hasEnoughReports, !last.isViaBalancer, !reportsForItself else { return nil }
         return Verdict(
-            state: .unknown, since: first.from, seenAt: last.from,
+            state: .unknown, since: first.requestedAt, seenAt: last.requestedAt,
             evidence: "answers \(last.observer), which has no majority; add its address to check what it reaches")
     }
 
-    /// The verdict for a node that responds to the console, or that a peer reaches.
-    private func servingVerdict(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
+    /// The verdict for a node that responds to the console, or that a peer reaches: `draining`, `starting`, `degraded`
+    /// or `running`. Nil if there is no sign of life, or if a change of state is not certain yet.
+    private func servingVerdict(_ old: ClusterNode, lastSeenAt: Double, wasServing: Bool) -> Verdict? {
         let name = old.name
-        let pulse = heartbeatRuns[name].flatMap { $0.fails ? nil : $0 }
+        let run = heartbeatRuns[name].flatMap { $0.fails ? nil : $0 }
         let lastSighting = reports.last { $0.finds(name) }
-        guard let time = [pulse?.askedAt, lastSighting?.from].compactMap({ $0 }).max() else { return nil }
-        let since = max(pulse?.since ?? 0, lastSighting?.to ?? 0)
-        if let since = drained[name], let listedAt {
+        guard let lastSignAt = [run?.askedAt, lastSighting?.requestedAt].compactMap({ $0 }).max() else { return nil }
+        let since = max(run?.since ?? 0, lastSighting?.receivedAt ?? 0)
+        if let drainedSince = drained[name], let listedAt {
             return Verdict(
-                state: .draining, since: since, seenAt: listedAt, notBefore: dataProvenAt[name],
+                state: .draining, since: drainedSince, seenAt: listedAt, notBefore: dataProvenAt[name],
                 evidence: "is listed as drained")
         }
-        if pulse?.answer == .outOfService {
+        // Both a starting and a drained node give this answer. Only one that was unavailable is taken to be starting.
+        if run?.answer == .outOfService {
             return old.isAway
-                ? Verdict(state: .starting, since: since, seenAt: time, evidence: Self.outOfService)
+                ? Verdict(state: .starting, since: since, seenAt: lastSignAt, evidence: Self.outOfService)
                 : nil
         }
         // The node is reachable, but its queue members were stopped. It is degraded once that has lasted long enough.
-        if let times = stopped[name], time - times.upperBound < Self.joinTime || old.state == .degraded {
+        if let times = stopped[name], lastSignAt - times.upperBound < Self.joinTime || old.state == .degraded {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
             let stoppedFor = times.upperBound - times.lowerBound
             guard stoppedFor > wait else { return nil }
@@ -432,22 +499,24 @@ extension NodeEvidence {
                 state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[name],
                 evidence: "is connected, but its quorum queue members are not running")
         }
-        guard wasWell || hasReturned(old, lastSighting: lastSighting, awayAt: seenAt) else { return nil }
+        guard wasServing || hasReturned(old, lastSighting: lastSighting, awayAt: lastSeenAt) else { return nil }
         return Verdict(
-            state: .running, since: since, seenAt: time,
+            state: .running, since: since, seenAt: lastSignAt,
             evidence: heartbeatRuns[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
     }
 
-    /// Whether the last report that found a node proves that it serves again.
-    private func hasReturned(_ old: ClusterNode, lastSighting: Report?, awayAt seenAt: Double) -> Bool {
+    /// Whether `lastSighting`, the last report that reached an unavailable node, proves that the node serves again.
+    /// `awayAt` is the time of the latest evidence that it was unavailable.
+    private func hasReturned(_ old: ClusterNode, lastSighting: Report?, awayAt: Double) -> Bool {
         let name = old.name
-        guard let lastSighting, lastSighting.to > seenAt else { return false }
+        guard let lastSighting, lastSighting.receivedAt > awayAt else { return false }
         let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
         if requiresMajority, !lastSighting.isOfMajority { return false }
         // Peers list a node that was wiped as running, so one that returns must show that it has its data.
-        if let dataProvenAt = dataProvenAt[name], dataProvenAt < seenAt {
+        if let dataProvenAt = dataProvenAt[name], dataProvenAt < awayAt {
             let hasWaitedForProof = reports.contains {
-                $0.finds(name) && $0.from > seenAt && lastSighting.from - $0.from > Self.dataProofWait
+                $0.finds(name) && $0.requestedAt > awayAt
+                    && lastSighting.requestedAt - $0.requestedAt > Self.dataProofWait
             }
             guard hasWaitedForProof else { return false }
         }
@@ -464,7 +533,7 @@ extension NodeEvidence {
 
     /// Whether a majority has missed a node after a time, even if not often enough for a verdict.
     func isMissed(_ name: String, after time: Double) -> Bool {
-        reports.contains { $0.from > time && $0.isOfMajority && $0.misses(name) }
+        reports.contains { $0.requestedAt > time && $0.isOfMajority && $0.misses(name) }
     }
 
     /// Since when a node has answered the console's heartbeats; nil if it does not.
@@ -472,7 +541,8 @@ extension NodeEvidence {
 
     // MARK: Links
 
-    /// The links that are cut between nodes that run, each with the first and the last time at which that is shown.
+    /// The links that are cut between serving nodes, each with the times of its first and latest evidence. A cut is
+    /// shown either by a lack of traffic, or by reports in which one node misses the other. The latest evidence wins.
     func cutLinks(in cluster: Cluster, at now: Double) -> [Pair: (since: Double, seenAt: Double)] {
         let servingNodes = cluster.nodes.filter(\.isServing)
         var cuts: [Pair: Sightings] = [:]
@@ -506,7 +576,8 @@ extension NodeEvidence {
         let now: Double
     }
 
-    /// When lists have shown a link without traffic, if that has lasted long enough to prove a cut.
+    /// The times of a cut that is shown by a lack of traffic between two nodes; nil unless the link has been idle for
+    /// long enough. The times are moved back, because traffic figures lag behind.
     private func cutShownByTraffic(between node: ClusterNode, and other: ClusterNode, at now: Double) -> Sightings? {
         guard let idle = links[Pair(node.name, other.name)]?.idle else { return nil }
         let isLongEnough = idle.upperBound - idle.lowerBound > Self.minIdleTime
@@ -516,7 +587,8 @@ extension NodeEvidence {
         return (since: idle.lowerBound - Self.idleLead, seenAt: idle.upperBound - Self.trafficAge)
     }
 
-    /// When reports have shown that one node cannot reach another that is running.
+    /// The times of a cut that is shown by reports in which `node` cannot reach `other` although that is running; nil
+    /// if the reports show no such cut.
     private func cutShownByReports(from node: ClusterNode, to other: ClusterNode, _ inquiry: LinkInquiry) -> Sightings?
     {
         if let times = disputedMisses(of: other, by: node.name, inquiry) { return times }
@@ -527,69 +599,82 @@ extension NodeEvidence {
         else { return nil }
         let since = max(otherMissed.since, nodeMissed.since)
         let seenAt = min(otherMissed.seenAt, nodeMissed.seenAt)
-        return since < seenAt || inquiry.isAlreadyCut ? (since, seenAt) : nil
+        let doMissesOverlap = since < seenAt
+        return doMissesOverlap || inquiry.isAlreadyCut ? (since, seenAt) : nil
     }
 
     /// The times of the first and the last report in which `observer` could not reach a node, provided that another
     /// report reached the node in between or that the link is already known to be cut. Nil otherwise.
     private func disputedMisses(of node: ClusterNode, by observer: String, _ inquiry: LinkInquiry) -> Sightings? {
         let linkWorkedAt = observer.isEmpty ? 0 : links[inquiry.pair]?.workedAt ?? 0
+        // Ignore misses from before the node's last change of state, or from before the link was last seen to work.
         let after = max(node.since ?? 0, linkWorkedAt)
         let ownMisses = inquiry.misses.filter {
-            $0.isList == inquiry.isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
+            $0.isList == inquiry.isList && $0.observer == observer && $0.misses(node.name) && $0.requestedAt > after
         }
-        guard let first = ownMisses.first, let last = ownMisses.last, inquiry.now - last.to < Self.maxTroubleAge else {
+        guard let first = ownMisses.first, let last = ownMisses.last, inquiry.now - last.receivedAt < Self.maxTroubleAge
+        else {
             return nil
         }
-        let isFound = reports.contains {
-            $0.isList == inquiry.isList && $0.isOfMajority && $0.finds(node.name)
-                && $0.from > first.from + Self.margin && $0.to < max(last.from, last.to - Self.margin)
+        let wasReachedMeanwhile = reports.contains { report in
+            guard report.isList == inquiry.isList, report.isOfMajority, report.finds(node.name) else { return false }
+            let isAfterFirstMiss = report.requestedAt > first.requestedAt + Self.orderMargin
+            let isBeforeLastMiss = report.receivedAt < max(last.requestedAt, last.receivedAt - Self.orderMargin)
+            return isAfterFirstMiss && isBeforeLastMiss
         }
-        return isFound || inquiry.isAlreadyCut ? (first.from, last.from) : nil
+        return wasReachedMeanwhile || inquiry.isAlreadyCut ? (first.requestedAt, last.requestedAt) : nil
     }
 
-    /// Whether the answers show a working link now.
+    /// Whether a link is known to work: it has worked recently, and since then it has not been idle and no report has
+    /// missed only one of its ends.
     func isConfirmed(_ pair: Pair, at now: Double) -> Bool {
         guard let link = links[pair], let workedAt = link.workedAt, link.idle == nil, now - workedAt < Self.linkLifetime
         else {
             return false
         }
-        return !reports.contains { $0.from > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
+        return !reports.contains { $0.requestedAt > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
     }
 
     /// Whether the broker's lists are stalled because the nodes are still waiting for a silent peer. It takes them a
     /// minute to give up on it.
     func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
         let isWaiting = reports.contains { showsOngoingStall($0, in: cluster, at: now) }
-        let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
-        if isWaiting, isExplained || reports.contains(where: \.wasStalled) { return true }
+        let hasKnownFault = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
+        // One silent queue member is not enough, unless a fault is known or an answer has really been delayed.
+        if isWaiting, hasKnownFault || reports.contains(where: \.wasStalled) { return true }
+        // After a node has gone silent, assume that lists are stalled until one arrives promptly.
         return cluster.nodes.contains { node in
-            node.state == .silent && !reports.contains { $0.isList && !$0.wasStalled && $0.from > (node.since ?? 0) }
+            guard node.state == .silent else { return false }
+            let hasPromptList = reports.contains { $0.isList && !$0.wasStalled && $0.requestedAt > (node.since ?? 0) }
+            return !hasPromptList
         }
     }
 
     /// Whether a recent report has waited for a silent node, and too few prompt lists have followed it.
     private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Double) -> Bool {
-        guard report.wasStalled || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
+        guard report.wasStalled || report.reaches.values.contains(.silent), now - report.receivedAt < Self.maxTroubleAge
         else {
             return false
         }
-        // Behind a load balancer, a fast answer may come from a node that reaches all.
         let promptListCount = reports.count {
-            $0.observer == report.observer && $0.isList && !$0.wasStalled && $0.from > report.from
+            $0.observer == report.observer && $0.isList && !$0.wasStalled && $0.requestedAt > report.requestedAt
         }
-        let mayAlternate = report.observer.isEmpty && !cluster.cutLinks.isEmpty
+        // Behind a load balancer, a prompt list may come from a node that is not at either end of the cut link.
+        let mayAlternate = report.isViaBalancer && !cluster.cutLinks.isEmpty
         let requiredLists = mayAlternate ? Self.minPromptListsViaBalancer : 1
         return promptListCount < requiredLists
     }
 
     /// Whether responses through a load balancer alternate between nodes that have different views of the cluster.
     func isDivided(_ cluster: Cluster) -> Bool {
-        reports.suffix(Self.recentReportCount).contains { $0.observer.isEmpty }
-            && cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }
+        let usesBalancer = reports.suffix(Self.recentReportCount).contains { $0.isViaBalancer }
+        guard usesBalancer else { return false }
+        // A cut-off or stray node still answers, with its own view. A claim by a single observer is not proof of that.
+        return cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }
     }
 
-    /// What a node has reported directly.
+    /// What a node has reported directly: the result of its last heartbeat and, unless that failed, which peers it
+    /// reaches according to its latest reports.
     func contact(_ name: String) -> Cluster.Contact {
         var contact = Cluster.Contact(
             heartbeat: heartbeatRuns[name]?.answer, replyTime: heartbeatRuns[name]?.replyTime ?? 0)

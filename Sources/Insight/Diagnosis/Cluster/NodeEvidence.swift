@@ -1,14 +1,18 @@
 import WarrenManagementModel
 
-/// What the nodes have recently reported about themselves and each other. ``verdict(on:seenAt:wasWell:in:)`` draws the
-/// conclusions. Times are milliseconds on the monitor's clock.
+/// What the nodes have recently reported about themselves and each other. ``verdict(on:lastSeenAt:wasServing:in:)``
+/// draws the conclusions. Times are milliseconds on the monitor's clock.
+///
+/// A report "finds" a node if it shows the node as reachable, and "misses" it if it shows the node as unreachable.
 struct NodeEvidence: Sendable {
     /// A run of consecutive heartbeats to one node that all had the same result.
-    struct Pulse: Sendable {
+    struct HeartbeatRun: Sendable {
         var answer: Heartbeat
+        /// When the run began.
         var since: Double
-        /// When the last heartbeat that was answered was sent.
+        /// When the last successful heartbeat was sent, which may have been before this run.
         var answeredAt: Double?
+        /// When the latest heartbeat was sent.
         var askedAt: Double
         var replyTime: Double
         /// Whether the node has failed two heartbeats while another node answered in between. This rules out the
@@ -35,17 +39,21 @@ struct NodeEvidence: Sendable {
 
         /// The node that gave the report; empty if that is not known.
         let observer: String
+        /// True for a list of nodes, and false for the status of queue members.
         let isList: Bool
-        let from, to: Double
+        let requestedAt, receivedAt: Double
         let reaches: [String: NodeSignal.Reach]
         let standing: Standing
 
         var isOfMajority: Bool { standing == .majority }
+        /// Whether the observer is unknown, as it is when requests go through a load balancer.
+        var isViaBalancer: Bool { observer.isEmpty }
 
         /// Whether the answer took so long that the observer must have waited for a silent node. RabbitMQ waits 5 s or
         /// more for such a node, except in the status of a quorum queue on 4.3.
-        var wasStalled: Bool { to - from > NodeEvidence.waitTime }
+        var wasStalled: Bool { receivedAt - requestedAt > NodeEvidence.waitTime }
 
+        /// Whether the report shows a node as unreachable from the observer.
         func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
         /// Whether the report proves that the observer reached a node. A slow list may prove nothing, because RabbitMQ
         /// 3.13.7 waits 5 s for a silent node and then lists it as running. Later releases wait 10 s, and list it as
@@ -53,7 +61,7 @@ struct NodeEvidence: Sendable {
         func finds(_ name: String) -> Bool {
             guard reaches[name]?.isMiss == false else { return false }
             guard isList, wasStalled else { return true }
-            return to - from >= NodeEvidence.minWaitToNameSilentNode && hasMiss
+            return receivedAt - requestedAt >= NodeEvidence.minWaitToNameSilentNode && hasMiss
         }
 
         var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
@@ -77,13 +85,13 @@ struct NodeEvidence: Sendable {
     private static let minWaitToNameSilentNode: Milliseconds = 9_000
     /// How long a report is kept. RabbitMQ 4.2.5 takes 24 s for one in which two members are silent.
     private static let reportLifetime: Milliseconds = 30_000
-    /// How old the traffic that is reported between two nodes may be. The rate comes from two samples that are 5 s
-    /// apart, and the newer sample is up to 5 s old.
+    /// The maximum age of the traffic figures between two nodes. The rate comes from two samples that are 5 s apart,
+    /// and the newer sample is up to 5 s old.
     static let trafficAge: Milliseconds = 10_000
     /// A node that has answered a heartbeat within this time is alive. It gets one every second.
-    private static let pulseAge: Milliseconds = 1_500
+    private static let maxHeartbeatAge: Milliseconds = 1_500
     /// How long the result of a heartbeat is kept.
-    private static let pulseLifetime: Milliseconds = 10_000
+    private static let heartbeatLifetime: Milliseconds = 10_000
     /// A node that takes this long to answer a heartbeat may have been frozen in the meantime.
     private static let slowReplyTime: Milliseconds = 2_000
     /// Heartbeats must fail for this long to confirm that a node is unreachable.
@@ -107,14 +115,15 @@ struct NodeEvidence: Sendable {
     private(set) var listedAt: Double?
     /// The nodes that are listed as drained, and when that answer first came.
     private(set) var drained: [String: Double] = [:]
+    /// For each node, the peers that it has not rejoined since a partition.
     private(set) var partitions: [String: [String]] = [:]
-    private(set) var heartbeatRuns: [String: Pulse] = [:]
+    private(set) var heartbeatRuns: [String: HeartbeatRun] = [:]
     /// The recent reports, in the order in which they were requested.
     private(set) var reports: [Report] = []
     /// When each node was last reached by an observer that was with the majority.
     private(set) var foundAt: [String: Double] = [:]
     /// When each node last proved that it still has its data, by running its member of a queue or by listing the other
-    /// nodes. The time is `-infinity` for a node that had the chance to prove this and has not done so.
+    /// nodes. The time is `-infinity` if a report could have given that proof, but none has yet.
     private(set) var dataProvenAt: [String: Double] = [:]
     /// For each node whose queue members are reported as stopped, the times of the first and the last such report.
     private(set) var stopped: [String: ClosedRange<Double>] = [:]
@@ -132,12 +141,14 @@ struct NodeEvidence: Sendable {
     /// The start of the current run of answers, in which no pause was longer than ``maxBreak``.
     private var heardSince = -Double.infinity
 
+    /// Adds one answer, or one failed heartbeat, to the evidence. `known` is the cluster as it was last judged.
     mutating func record(_ signal: NodeSignal, known: Cluster) {
         switch signal.answer {
-        case .heartbeat(let answer): record(answer, signal)
+        case .heartbeat(let answer): recordHeartbeat(answer, signal)
         case .members(let members):
-            if members.isEmpty { memberGoneAt = signal.from }
-            // A queue that is being deleted has stopped all its members.
+            let hasRequestFailed = members.isEmpty
+            if hasRequestFailed { memberGoneAt = signal.from }
+            // Ignore a report in which no member is up, because the queue may just be in the process of being deleted.
             guard members.values.contains(.up) else { break }
             if listedAt == nil { names.formUnion(members.keys) }
             addReport(members, signal, isList: false)
@@ -145,7 +156,7 @@ struct NodeEvidence: Sendable {
             if isStray(listed, known: known), let name = listed.keys.first {
                 recordStrayList(from: name, signal)
             } else {
-                record(listed, drained: drained, statistics, signal)
+                recordList(listed, drained: drained, statistics, signal)
             }
         }
         guard signal.isAnswered else { return }
@@ -153,6 +164,7 @@ struct NodeEvidence: Sendable {
         heardAt = max(heardAt, signal.from)
     }
 
+    /// Starts or extends the time in which a node has listed only itself.
     private mutating func recordStrayList(from name: String, _ signal: NodeSignal) {
         if listedAloneTimes[name] == nil { changedAt = signal.to }
         let first = min(listedAloneTimes[name]?.lowerBound ?? .infinity, signal.from)
@@ -172,8 +184,8 @@ struct NodeEvidence: Sendable {
         {
             return false
         }
-        // If this node has been running all along and no other node serves, it is the last node of the cluster and not
-        // a stray.
+        // The node is a stray if another node still serves, or if its own service was interrupted. Otherwise it is the
+        // last node of the cluster.
         return known.nodes.contains { node in
             if node.name != name { return node.isServing }
             let hasKeptRunning = node.state == .running || node.state == .minority
@@ -198,33 +210,37 @@ struct NodeEvidence: Sendable {
     }
 
     mutating func expire(at now: Double) {
-        reports.removeAll { now - $0.to > Self.reportLifetime }
-        heartbeatRuns = heartbeatRuns.filter { now - $0.value.askedAt < Self.pulseLifetime }
+        reports.removeAll { now - $0.receivedAt > Self.reportLifetime }
+        heartbeatRuns = heartbeatRuns.filter { now - $0.value.askedAt < Self.heartbeatLifetime }
     }
 
-    private mutating func record(_ answer: Heartbeat, _ signal: NodeSignal) {
+    /// Extends the node's run of heartbeats if the result is the same as before, and otherwise starts a new run.
+    private mutating func recordHeartbeat(_ answer: Heartbeat, _ signal: NodeSignal) {
         guard !signal.node.isEmpty else { return }
         let old = heartbeatRuns[signal.node]
         // Date a success from its reply, because a node that resumes after a freeze also answers a heartbeat that was
         // sent while it was frozen.
-        var pulse = Pulse(
+        var run = HeartbeatRun(
             answer: answer, since: answer == .answers ? signal.to : signal.from,
             answeredAt: answer == .answers ? signal.from : old?.answeredAt, askedAt: signal.from,
             replyTime: signal.to - signal.from)
         if let old, old.answer == answer {
             // Failures count only from a time at which the console's network is known to have worked.
             let wasConnected = heardAt > old.since && heardSince <= signal.from
-            let continues = pulse.fails ? wasConnected : pulse.replyTime < Self.slowReplyTime
-            if continues { pulse.since = old.since }
-            pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= Self.minFailureTime
+            // A slow success starts a new run, because the node may have been frozen in the meantime.
+            let continues = run.fails ? wasConnected : run.replyTime < Self.slowReplyTime
+            if continues { run.since = old.since }
+            run.isConfirmed = run.fails && signal.from - run.since >= Self.minFailureTime
         } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
             // The result is new. A successful first heartbeat is no change, unless the last report missed the node.
             changedAt = signal.to
         }
-        heartbeatRuns[signal.node] = pulse
+        heartbeatRuns[signal.node] = run
     }
 
-    private mutating func record(
+    /// Adds a list of nodes as a report. Unless a newer list has already arrived, it also replaces what is known about
+    /// the cluster's membership, its drained nodes, its partitions and the traffic on its links.
+    private mutating func recordList(
         _ listed: [String: NodeSignal.Reach], drained: [String], _ statistics: NodeSignal.Statistics?,
         _ signal: NodeSignal
     ) {
@@ -240,10 +256,12 @@ struct NodeEvidence: Sendable {
         names = Set(listed.keys)
         listedAt = signal.from
         if report.isOfMajority {
+            // A node that was already drained keeps the time at which that was first reported.
             self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
         }
+        // Forget a stray node once it is no longer listed, or once the load balancer has stopped leading to it.
         listedAloneTimes = listedAloneTimes.filter { name, times in
-            let laterListCount = reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound }
+            let laterListCount = reports.count { $0.isList && $0.isViaBalancer && $0.requestedAt > times.upperBound }
             return names.contains(name) && laterListCount < Self.listsUntilStrayIsGone
         }
         guard let statistics else { return }
@@ -257,18 +275,22 @@ struct NodeEvidence: Sendable {
             for (peer, flows) in peers where name < peer {
                 let pair = Pair(name, peer)
                 guard let flowsBack = traffic[peer]?[name] else { continue }
-                if flows && flowsBack {
-                    links[pair] = (max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge), nil)
-                } else if !flows, !flowsBack, peers.values.contains(true), traffic[peer]?.values.contains(true) == true
-                {
-                    // Raft's heartbeats keep every link busy. If a node shows no traffic on any link, its figures are
-                    // just stale.
-                    links[pair] = (links[pair]?.workedAt, (links[pair]?.idle?.lowerBound ?? signal.from)...signal.from)
+                // Raft's heartbeats keep every link busy. If a node shows no traffic on any link, its figures are just
+                // stale.
+                let areFiguresFresh = peers.values.contains(true) && traffic[peer]?.values.contains(true) == true
+                if flows, flowsBack {
+                    let workedAt = max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge)
+                    links[pair] = (workedAt: workedAt, idle: nil)
+                } else if !flows, !flowsBack, areFiguresFresh {
+                    let idleSince = links[pair]?.idle?.lowerBound ?? signal.from
+                    links[pair] = (workedAt: links[pair]?.workedAt, idle: idleSince...signal.from)
                 }
             }
         }
     }
 
+    /// Whether the observer that reports these nodes as reachable or unreachable is with the majority of the cluster.
+    /// `time` is when the report was requested.
     private func standing(of reaches: [String: NodeSignal.Reach], isList: Bool, at time: Double) -> Report.Standing {
         let clusterSize = isList ? reaches.count : names.union(reaches.keys).count
         let missedNodes = reaches.filter(\.value.isMiss).keys
@@ -278,8 +300,8 @@ struct NodeEvidence: Sendable {
         guard reaches.count == clusterSize else { return .undecided }
         // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.
         func answersConsole(_ name: String) -> Bool {
-            guard let pulse = heartbeatRuns[name], !pulse.fails else { return false }
-            return time - pulse.askedAt < Self.pulseAge
+            guard let run = heartbeatRuns[name], !run.fails else { return false }
+            return time - run.askedAt < Self.maxHeartbeatAge
         }
         let opposingReports = reports.filter { reachedNodes.contains(where: $0.misses) }
         let isOtherHalfAlive = missedNodes.contains { name in
@@ -288,6 +310,7 @@ struct NodeEvidence: Sendable {
         return isOtherHalfAlive ? .minority : .majority
     }
 
+    /// Turns an answer into a report, stores it, and records what it proves about each node that it mentions.
     @discardableResult
     private mutating func addReport(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report
     {
@@ -296,12 +319,13 @@ struct NodeEvidence: Sendable {
         let revealsObserver = signal.node.isEmpty && reachedNodes.count == 1 && reaches.count >= names.count
         let observer = revealsObserver ? reachedNodes.first : nil
         let report = Report(
-            observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
-            standing: standing(of: reaches, isList: isList, at: signal.from))
+            observer: observer ?? signal.node, isList: isList, requestedAt: signal.from, receivedAt: signal.to,
+            reaches: reaches, standing: standing(of: reaches, isList: isList, at: signal.from))
         store(report)
         for (name, reach) in reaches {
-            if !isList || name == report.observer { dataProvenAt[name] = dataProvenAt[name] ?? -.infinity }
-            if !isList { recordMemberState(reach, on: name, at: report.from) }
+            let couldProveData = !isList || name == report.observer
+            if couldProveData, dataProvenAt[name] == nil { dataProvenAt[name] = -.infinity }
+            if !isList { recordMemberState(reach, on: name, at: report.requestedAt) }
             if report.finds(name) { recordFinding(of: name, as: reach, in: report) }
         }
         return report
@@ -313,17 +337,18 @@ struct NodeEvidence: Sendable {
         let earlierIndices = reports.indices.filter {
             reports[$0].observer == report.observer && reports[$0].isList == report.isList
         }
-        if isChange(report, after: earlierIndices.map { reports[$0] }) { changedAt = report.to }
-        let maxKept = report.observer.isEmpty ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
+        if isChange(report, after: earlierIndices.map { reports[$0] }) { changedAt = report.receivedAt }
+        let maxKept = report.isViaBalancer ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
         if earlierIndices.count >= maxKept { reports.remove(at: earlierIndices[0]) }
-        reports.insert(report, at: reports.lastIndex { $0.from <= report.from }.map { $0 + 1 } ?? 0)
+        let predecessorIndex = reports.lastIndex { $0.requestedAt <= report.requestedAt }
+        reports.insert(report, at: predecessorIndex.map { $0 + 1 } ?? 0)
     }
 
     /// Whether a report differs from the earlier ones of the same observer and kind.
     private func isChange(_ report: Report, after earlierReports: [Report]) -> Bool {
         // Compare with several earlier reports if they came through a load balancer, because nodes with different views
         // may answer in turn.
-        let comparedReports = earlierReports.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1)
+        let comparedReports = earlierReports.suffix(report.isViaBalancer ? Self.comparedReportsViaBalancer : 1)
         // An observer's first report counts as a change only if it shows a node that is not up.
         if comparedReports.isEmpty { return report.reaches.values.contains { $0 != .up } }
         // Compare only the nodes that both reports have, because queues may have different members.
@@ -351,15 +376,16 @@ struct NodeEvidence: Sendable {
         // prove that the reached nodes have a majority.
         let reachedCount = report.reaches.values.count { !$0.isMiss }
         let isHalf = reachedCount * 2 == report.reaches.count
-        if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
+        if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.requestedAt) }
         let provesData = report.isList ? name == report.observer : reach == .up
         if provesData {
-            dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.from)
-            if report.from > (listedAloneTimes[name]?.upperBound ?? .infinity) { listedAloneTimes[name] = nil }
+            dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.requestedAt)
+            // A node that has proved this since it last listed only itself is no longer a stray.
+            if report.requestedAt > (listedAloneTimes[name]?.upperBound ?? .infinity) { listedAloneTimes[name] = nil }
         }
-        guard !report.observer.isEmpty, name != report.observer else { return }
+        guard !report.isViaBalancer, name != report.observer else { return }
         let pair = Pair(name, report.observer)
-        links[pair] = (max(links[pair]?.workedAt ?? 0, report.from), nil)
+        links[pair] = (workedAt: max(links[pair]?.workedAt ?? 0, report.requestedAt), idle: nil)
     }
 }
 

@@ -4,13 +4,13 @@ package import WarrenManagementModel
 package struct NodeSignal: Hashable, Sendable, Codable {
     /// The state of a node as the answering node sees it.
     package enum Reach: String, Hashable, Sendable, Codable {
-        /// It answers.
+        /// The node answers.
         case up
         /// The node answers, but its member of the queue is not running.
         case stopped
-        /// It is connected, and did not answer in time.
+        /// The node is connected, but did not answer in time.
         case silent
-        /// It is not connected, or RabbitMQ does not run on it.
+        /// The node is not connected, or RabbitMQ does not run on it.
         case gone
     }
 
@@ -36,7 +36,7 @@ package struct NodeSignal: Hashable, Sendable, Codable {
 
     /// The node that has answered; empty if that is not known, as behind a load balancer.
     package var node: String
-    /// When it was asked.
+    /// When the request was sent.
     package var from: Double
     /// When the answer came.
     package var to: Double
@@ -59,20 +59,23 @@ extension NodeSignal.Answer {
         let bestFirst: [NodeSignal.Reach] = [.up, .stopped, .silent, .gone]
         // Ignore a queue whose reachable members are all stopped, because it may just be in the process of being
         // deleted.
-        let usableStatuses = statuses.filter {
-            $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss }
+        let usableStatuses = statuses.filter { members in
+            members.contains(where: \.isUp) || members.allSatisfy { NodeSignal.Reach($0).isMiss }
+        }
+        // If that leaves no queue, use the ignored ones, because an empty result would mean that the request failed.
+        guard !usableStatuses.isEmpty else {
+            self = .members(Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 })
+            return
         }
         var reaches = Dictionary(usableStatuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
             bestFirst.first { $0 == one || $0 == other } ?? one
         }
+        // The observer has answered, so it is up even if it hosts none of these members.
         if !observer.isEmpty, reaches[observer] == nil { reaches[observer] = .up }
-        // If every queue was ignored, use them all after all, because an empty result would mean that the request
-        // failed.
-        self = .members(
-            usableStatuses.isEmpty
-                ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
+        self = .members(reaches)
     }
 
+    /// Summarises a list of nodes: which of them are running or drained, and their statistics if the list has any.
     package init(_ nodes: [NodeInfo]) {
         var statistics = NodeSignal.Statistics()
         for node in nodes {
@@ -80,6 +83,7 @@ extension NodeSignal.Answer {
             // A node that does not run may still be listed with its last figures.
             guard node.running != false else { continue }
             statistics.uptimes[node.name] = node.uptime
+            // Keep only the traffic with peers that are in the list.
             statistics.traffic[node.name] = node.peerTraffic?.filter { peer in nodes.contains { $0.name == peer.key } }
         }
         self = .list(
@@ -100,5 +104,6 @@ extension NodeSignal.Reach {
             }
     }
 
+    /// Whether the answering node could not reach this node at all.
     package var isMiss: Bool { self == .silent || self == .gone }
 }

@@ -41,14 +41,18 @@ extension ClusterLog.Queue {
     /// ignored, because the demo publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
-    private static let reach = Incident.maxPauseDelay
+    private static let maxPauseDelay = Incident.maxPauseDelay
     /// A pause is an outage if it is this many times as long as the longest usual one. This allows for random
     /// variation.
     private static let pauseMargin = 1.25
 
-    /// The outage that an incident caused. Times are milliseconds.
+    /// The outage that an incident caused: a pause in this queue's confirms that is clearly longer than the pauses just
+    /// before the incident. Times are milliseconds.
     ///
-    /// Confirms before `floor` are ignored, because they belong to the previous incident.
+    /// - Parameters:
+    ///   - floor: The end of the previous incident. Confirms before it do not count towards the usual pause, unless
+    ///     they are within ``Incident/leadTime`` of this incident.
+    ///   - isDemo: Whether only the last `demoPauses` pauses determine the usual pause.
     package func outage(of incident: Incident, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool)
         -> Outage
     {
@@ -56,23 +60,22 @@ extension ClusterLog.Queue {
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let lastConfirm = track.lastConfirm, lastConfirm < track.start {
             // The queue has been silent for so long that the bucket of its last confirm was dropped.
-            let isDueToIncident = lastConfirm >= begin - Self.baselineSpan && lastConfirm < incident.at + Self.reach
+            let isDueToIncident =
+                lastConfirm >= begin - Self.baselineSpan && lastConfirm < incident.at + Self.maxPauseDelay
             return isDueToIncident ? .lasting(from: lastConfirm, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let baselineStart = max(begin - Self.baselineSpan, min(floor, begin - Incident.leadTime), track.start)
-        let confirms = track.buckets.indices.filter {
-            (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= baselineStart
-        }
-        .map(track.time)
+        let previousIncidentEnd = min(floor, begin - Incident.leadTime)
+        let baselineStart = max(begin - Self.baselineSpan, previousIncidentEnd, track.start)
+        let confirms = track.confirmTimes(from: baselineStart)
         guard let firstConfirm = confirms.first, firstConfirm < begin else { return .idle }
         let (pausesBefore, longestPause, longestUnrecordedPause) = Self.pauses(
             between: confirms, in: track, around: incident)
         let usualPause = pausesBefore.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
         // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
-        // The recorded confirms end around the incident. The outage has ended only if a later confirm was noted.
-        if let lastConfirm = confirms.last, lastConfirm < incident.at + Self.reach {
+        // If the recorded confirms stop at the incident, the pause lasts until `recoveredAt`, or else until now.
+        if let lastConfirm = confirms.last, lastConfirm < incident.at + Self.maxPauseDelay {
             if let recoveredAt, recoveredAt - lastConfirm > threshold {
                 return .ended(from: lastConfirm, to: recoveredAt)
             }
@@ -81,12 +84,16 @@ extension ClusterLog.Queue {
             }
         }
         guard let longestPause, longestPause.to - longestPause.from > threshold else {
+            // A long pause proves nothing if a part of it was not recorded.
             return longestUnrecordedPause > threshold ? .notMeasured : .none
         }
         return .ended(from: longestPause.from, to: longestPause.to)
     }
 
-    /// The lengths of the pauses before an incident, and the longest pause that the incident may have caused.
+    /// Classifies the pauses between consecutive confirm times.
+    ///
+    /// - Returns: The lengths of the pauses before the incident. Of the pauses that the incident may have caused, the
+    ///   longest that was fully recorded, and the length of any longer one that was not.
     private static func pauses(between confirms: [Double], in track: ConfirmTrack, around incident: Incident) -> (
         before: [Double], longest: (from: Double, to: Double)?, longestUnrecorded: Double
     ) {
@@ -98,12 +105,15 @@ extension ClusterLog.Queue {
             let pause = later - earlier
             if later < incident.earliest {
                 pausesBefore.append(pause)
-            } else if earlier < incident.at + Self.reach, pause > (longestPause.map { $0.to - $0.from } ?? 0) {
-                if track.hasHole(from: earlier, to: later) {
-                    longestUnrecordedPause = max(longestUnrecordedPause, pause)
-                } else {
-                    longestPause = (earlier, later)
-                }
+                continue
+            }
+            let mayBeDueToIncident = earlier < incident.at + Self.maxPauseDelay
+            let longestSoFar = longestPause.map { $0.to - $0.from } ?? 0
+            guard mayBeDueToIncident, pause > longestSoFar else { continue }
+            if track.hasHole(from: earlier, to: later) {
+                longestUnrecordedPause = max(longestUnrecordedPause, pause)
+            } else {
+                longestPause = (earlier, later)
             }
         }
         return (pausesBefore, longestPause, longestUnrecordedPause)
@@ -111,6 +121,12 @@ extension ClusterLog.Queue {
 }
 
 extension ConfirmTrack {
+    /// The times of the buckets that have a confirm, from `earliest` on.
+    fileprivate func confirmTimes(from earliest: Double) -> [Double] {
+        let indicesWithConfirms = buckets.indices.filter { (buckets[$0] ?? 0) > 0 }
+        return indicesWithConfirms.map { time(of: $0) }.filter { $0 >= earliest }
+    }
+
     /// Whether the recording has a gap between two times.
     fileprivate func hasHole(from: Double, to: Double) -> Bool {
         let startIndex = max(0, Int(((from - start) / Self.width).rounded().clamped))

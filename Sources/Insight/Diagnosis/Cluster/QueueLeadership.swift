@@ -37,6 +37,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     mutating func apply(_ replicas: [ReplicaStatus]) {
         self.replicas = replicas
         if !replicas.isEmpty {
+            // A deposed leader may still call itself the leader, so the claim with the highest term wins.
             let leaderReplica = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
             leader = leaderReplica?.node
             term = leaderReplica?.term
@@ -52,6 +53,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether the queue needs a majority of its members, and fewer are up.
     var isInMinority: Bool { Self.isMinority(type: type, online: online, of: members) }
 
+    /// Whether a replicated queue of this type needs a majority, and at most half of its members are online.
     static func isMinority(type: QueueType, online: [String], of members: [String]) -> Bool {
         type.needsMajority && members.count > 1 && online.count * 2 <= members.count
     }
@@ -62,7 +64,8 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether it works only while most of its members are up.
     var needsMajority: Bool { type.needsMajority }
 
-    /// The members that are running, are voters and have the leader's log.
+    /// The members that are running, are voters and are at most `maxLagEntries` behind the leader. A member that does
+    /// not report its membership or its log is assumed to qualify.
     package var caughtUp: [String] {
         let laggingNodes = lag.filter { $0.entries > Self.maxLagEntries }.map(\.node)
         return online.filter { node in
@@ -76,10 +79,9 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
         let newestIndex =
             replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
         guard let newestIndex else { return [] }
-        return replicas.compactMap { replica in
-            (replica.lastWritten ?? replica.lastLogIndex).map {
-                (replica.node, max(0, newestIndex.saturating(minus: $0)))
-            }
+        return replicas.compactMap { replica -> (node: String, entries: Int)? in
+            guard let lastIndex = replica.lastWritten ?? replica.lastLogIndex else { return nil }
+            return (replica.node, max(0, newestIndex.saturating(minus: lastIndex)))
         }
     }
 }
@@ -90,6 +92,7 @@ extension QueueInfo {
 }
 
 extension Int {
+    /// Subtracts `other`, and returns `Int.min` or `Int.max` instead of overflowing.
     package func saturating(minus other: Int) -> Int {
         let (result, overflows) = subtractingReportingOverflow(other)
         guard overflows else { return result }

@@ -18,7 +18,7 @@ package struct ShortNames: Hashable, Sendable {
     /// Sorted longest first, so that ``shorten(_:)`` does not replace a name that is only the prefix of another.
     private let names: [Name]
 
-    /// A single node is named after its host, without the domain.
+    /// Shortens the full names of all nodes of a cluster. A single node is named after its host, without the domain.
     package init(_ names: [String]) {
         let distinct = Array(Set(names))
         let short = distinct.count == 1 ? distinct.map(Self.host) : Self.differences(of: distinct)
@@ -31,26 +31,34 @@ package struct ShortNames: Hashable, Sendable {
 
     /// Replaces each full node name in a text with its short name.
     package func shorten(_ text: String) -> String {
-        names.first { $0.whole == text }?.short ?? names.reduce(text) { $0.replacing($1.whole, with: $1.short) }
+        if let name = names.first(where: { $0.whole == text }) { return name.short }
+        return names.reduce(text) { shortened, name in shortened.replacing(name.whole, with: name.short) }
     }
 
+    /// The host without its domain: `mq-1` for `rabbit@mq-1.example.com`. A name whose host has no domain, or is an IP
+    /// address, is returned unchanged.
     private static func host(of name: String) -> String {
         guard let host = name.split(separator: "@").dropFirst().first, host.first?.isLetter == true, host.contains(".")
         else { return name }
         return String(host.prefix { $0 != "." })
     }
 
-    /// Removes the leading and trailing words that all names have in common.
+    /// Removes the leading and trailing words that all names have in common. Returns the names unchanged if the results
+    /// would not be distinct.
     private static func differences(of names: [String]) -> [String] {
         let wordsByName = names.map(words)
         guard let firstWords = wordsByName.first, let minWordCount = wordsByName.map(\.count).min(), minWordCount > 0
         else { return names }
         // At least one word of each name must remain.
-        var start = (0..<minWordCount - 1).prefix { index in wordsByName.allSatisfy { $0[index] == firstWords[index] } }
-            .count
-        let suffixLength = (1..<minWordCount - start).prefix { index in
-            wordsByName.allSatisfy { $0[$0.count - index] == firstWords[firstWords.count - index] }
-        }.count
+        let sharedPrefix = (0..<minWordCount - 1).prefix { index in
+            wordsByName.allSatisfy { nameWords in nameWords[index] == firstWords[index] }
+        }
+        var start = sharedPrefix.count
+        let sharedSuffix = (1..<minWordCount - start).prefix { fromEnd in
+            let expectedWord = firstWords[firstWords.count - fromEnd]
+            return wordsByName.allSatisfy { nameWords in nameWords[nameWords.count - fromEnd] == expectedWord }
+        }
+        let suffixLength = sharedSuffix.count
         // A bare number is not a name, so keep the words before it, back to the beginning of the host.
         while start > 0, firstWords[start - 1].last != "@",
             wordsByName.contains(where: { $0[start].first?.isLetter != true })
@@ -70,7 +78,8 @@ package struct ShortNames: Hashable, Sendable {
         var words: [Substring] = []
         var rest = name[...]
         while !rest.isEmpty {
-            let end = rest.firstIndex(where: separators.contains).map(rest.index(after:)) ?? rest.endIndex
+            let separatorIndex = rest.firstIndex(where: separators.contains)
+            let end = separatorIndex.map(rest.index(after:)) ?? rest.endIndex
             words.append(rest[..<end])
             rest = rest[end...]
         }

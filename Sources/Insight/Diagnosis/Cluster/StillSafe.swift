@@ -11,9 +11,9 @@ package struct StillSafe: Sendable {
     /// Those of the stopped queues that have lost their majority.
     package private(set) var inMinority: [String] = []
     /// Replicated queues that one more failure would stop.
-    private var next: [String] = []
+    private var atRisk: [String] = []
     /// Queues without replicas, each with its node.
-    private var alone: [(queue: String, node: String)] = []
+    private var unreplicated: [(queue: String, node: String)] = []
     /// Streams with several replicas. No response shows whether those replicas have caught up.
     private var streams: [String] = []
     /// Queues with a member that was last listed as offline although its node is running.
@@ -28,10 +28,11 @@ package struct StillSafe: Sendable {
     /// has lost its majority.
     package var isSafe: Bool { total > 1 && hasMajority && !hasUnknownNodes && doubt == nil && inMinority.isEmpty }
 
-    /// Evaluates the current state of a log.
+    /// Assesses the cluster as the log shows it now.
     ///
     /// - Parameters:
-    ///   - listed: The queues of the last list. For those that are watched, the log is newer.
+    ///   - listed: The broker's last list of queues. It is used only for queues that the log does not watch, because
+    ///     the log is more recent. Exclusive queues are ignored.
     ///   - hasAllQueues: Whether that list has every queue of the broker.
     package init(_ log: ClusterLog, listed: [QueueInfo] = [], hasAllQueues: Bool = true) {
         cluster = log.cluster
@@ -39,6 +40,7 @@ package struct StillSafe: Sendable {
         total = cluster.nodes.count
         self.hasAllQueues = hasAllQueues
         for queue in log.queues {
+            // A queue without replicas counts as online unless it has no leader and its home node is not serving.
             let isHomeAway =
                 !queue.isReplicated && queue.leader == nil
                 && !queue.members.contains { log.cluster[$0]?.isServing == true }
@@ -56,12 +58,13 @@ package struct StillSafe: Sendable {
     /// Adds a queue that is known only from the list of queues. That list is some seconds old, so an offline member in
     /// it only raises a doubt. The states of the nodes decide whether the queue has stopped.
     private mutating func add(unwatched queue: QueueLeadership) {
-        // Once all nodes are known, a member on any other node is gone.
+        // If all nodes are known, a member on an unlisted node counts as down. Otherwise such a queue cannot be judged.
         let knowsAllNodes = cluster.hasAllNodes && total > 0
         guard !queue.members.isEmpty, knowsAllNodes || queue.members.allSatisfy({ cluster[$0] != nil }) else {
             hasAllQueues = false
             return
         }
+        // A member counts towards a majority only on a running node. Other queues just need a node that is not down.
         let usableMembers = queue.members.filter {
             queue.needsMajority ? cluster[$0]?.state == .running : cluster[$0]?.isAway == false
         }
@@ -72,6 +75,7 @@ package struct StillSafe: Sendable {
         add(queue.id.name, queue.type, members: queue.members, online: usableMembers, isInMinority: isInMinority)
     }
 
+    /// Adds a queue to the lists that apply to it, depending on how many more of its members it can lose.
     private mutating func add(
         _ name: String, _ type: QueueType, members: [String], online: [String], isInMinority: Bool
     ) {
@@ -82,12 +86,13 @@ package struct StillSafe: Sendable {
         if online.count < requiredMembers {
             stopped.append(name)
         } else if type == .classic, members.count == 1 {
-            alone.append((name, home))
+            unreplicated.append((name, home))
         } else if online.count == requiredMembers {
-            next.append(name)
+            atRisk.append(name)
         }
     }
 
+    /// Whether there is a node that is neither known to serve clients nor known to be unavailable.
     private var hasUnknownNodes: Bool {
         if cluster.isOutOfContact { return true }
         return !cluster.nodes.allSatisfy { $0.isServing || $0.isAway }
@@ -107,6 +112,7 @@ package struct StillSafe: Sendable {
         if !withOfflineMember.isEmpty {
             return "A member of \(withOfflineMember.listed) is listed as offline, although its node runs."
         }
+        // Missing knowledge about the queues matters only while a node is not running.
         guard cluster.nodes.contains(where: { $0.state != .running }) else { return nil }
         if let streamWarning { return streamWarning }
         return hasAllQueues ? nil : "Not all queues were read, so some may have stopped."
@@ -124,6 +130,7 @@ package struct StillSafe: Sendable {
     /// Like ``sentence``, but without the node count and without the queues that are stopped or have no replicas.
     package var shortSentence: String { text(isFull: false) }
 
+    /// Describes the most serious finding. `isFull` selects ``sentence`` rather than ``shortSentence``.
     private func text(isFull: Bool) -> String {
         guard total > 0 else { return "No data about the nodes yet." }
         guard !cluster.isOutOfContact else { return "Safety is unknown: no node answers." }
@@ -132,9 +139,9 @@ package struct StillSafe: Sendable {
             return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
         guard hasMajority else {
-            // Name the stopped queues if others still work, as a queue does whose members are all on the remaining
-            // nodes.
-            let subject = inMinority.isEmpty || next.isEmpty ? "quorum queues" : inMinority.listed
+            // A quorum queue still works if enough of its members are on the remaining nodes. If there is such a queue,
+            // name the stopped ones instead of saying that all quorum queues have stopped.
+            let subject = inMinority.isEmpty || atRisk.isEmpty ? "quorum queues" : inMinority.listed
             return
                 "\(up) of \(total) is not a majority: \(subject) and declarations are stopped; confirmed messages are kept."
         }
@@ -151,19 +158,21 @@ package struct StillSafe: Sendable {
     /// What one more failure would do.
     private func outlook(isFull: Bool) -> String {
         let losesMajority = cluster.hasAllNodes && (up - 1) * 2 <= total
-        if losesMajority || !next.isEmpty {
-            let subject = next.isEmpty ? "the cluster" : next.listed
-            return "If one more node fails, \(subject) \(next.count > 1 ? "stop" : "stops")."
+        if losesMajority || !atRisk.isEmpty {
+            let subject = atRisk.isEmpty ? "the cluster" : atRisk.listed
+            return "If one more node fails, \(subject) \(atRisk.count > 1 ? "stop" : "stops")."
         }
         guard doubt == nil else { return "If a node fails, replicated queues may stop." }
+        // The replicas of streams are not known to have caught up, so the promise must leave streams out.
         let kind = streams.isEmpty ? "replicated" : "quorum"
         let promise = "If one node fails, no \(kind) queue \(hasAllQueues ? "" : "that was read ")stops."
-        return [promise, streamWarning, isFull ? unreplicated : nil].compactMap { $0 }.joined(separator: " ")
+        return [promise, streamWarning, isFull ? unreplicatedWarning : nil].compactMap { $0 }.joined(separator: " ")
     }
 
-    private var unreplicated: String? {
-        guard let first = alone.first else { return nil }
-        return alone.count == 1
-            ? "\(first.queue) is stored only on \(first.node)." : "\(alone.map(\.queue).listed) have no replica."
+    /// A sentence that names the queues without replicas; nil if there are none.
+    private var unreplicatedWarning: String? {
+        guard let first = unreplicated.first else { return nil }
+        return unreplicated.count == 1
+            ? "\(first.queue) is stored only on \(first.node)." : "\(unreplicated.map(\.queue).listed) have no replica."
     }
 }

@@ -42,6 +42,7 @@ enum DeadLetterFate: Hashable, Sendable {
         }
     }
 
+    /// How to stop the loss; nil if the messages are kept.
     var remedy: Remedy? {
         switch self {
         case .kept: nil
@@ -62,6 +63,7 @@ enum QueueLimit: Hashable, Sendable {
     case messages(Int)
     case bytes(Int)
 
+    /// The limit with its unit, such as "1,000 messages".
     var words: String {
         switch self {
         case .messages(let count): count.counting("message")
@@ -74,6 +76,7 @@ enum QueueLimit: Hashable, Sendable {
 struct QueueHead: Hashable, Sendable {
     let hasPriorities: Bool
 
+    /// Describes these messages in a sentence, as in "drops its oldest messages".
     var adjective: String { hasPriorities ? "most urgent" : "oldest" }
 }
 
@@ -81,13 +84,14 @@ struct QueueHead: Hashable, Sendable {
 struct Forecast: Hashable, Sendable {
     let limit: QueueLimit
     let seconds: Seconds
+    /// Whether the full queue rejects new publishes, rather than removing messages from its head.
     let refuses: Bool
     let fate: DeadLetterFate
     let head: QueueHead
 
     var sentence: String {
-        let then = refuses ? "refuses publishes" : "\(fate.verb) its \(head.adjective) messages"
-        return "In \(seconds.asAge) the queue reaches its limit of \(limit.words), and then \(then)."
+        let consequence = refuses ? "refuses publishes" : "\(fate.verb) its \(head.adjective) messages"
+        return "In \(seconds.asAge) the queue reaches its limit of \(limit.words), and then \(consequence)."
     }
 }
 
@@ -110,13 +114,15 @@ extension Double {
         return (self > 0 ? "+" : "-") + Figures.count(count)
     }
 
-    /// This rate of messages: "2.5 messages/s".
+    /// Formats this rate like ``perSecond``, but names the messages: "2.5 messages/s".
     var messagesPerSecond: String { perSecond.replacing("/", with: " messages/") }
 
     /// Formats this rate with its unit: "2.5/s", or "3/min" if the rate is below 0.1 per second.
     var perSecond: String {
         guard self > 0, self < Self.minRatePerSecond else { return "\(Figures.rate(self))/s" }
-        return "\(Figures.rate(Swift.max(0.1, self * 60)))/min"
+        // Even lower rates are rounded up to 0.1 per minute.
+        let perMinute = Swift.max(0.1, self * 60)
+        return "\(Figures.rate(perMinute))/min"
     }
 }
 

@@ -22,5 +22,6 @@ extension Facts {
 }
 
 extension Forwarder {
+    /// The shovel, or the upstream of the federation link, as the subject of a problem.
     var object: BrokerObject { BrokerObject(kind == .shovel ? .shovel : .upstream, id.name, in: id.vhost) }
 }

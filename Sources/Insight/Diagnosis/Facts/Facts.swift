@@ -41,7 +41,7 @@ final class Facts {
         self.open = Dictionary(open.map { ($0.key, $0) }) { $1 }
     }
 
-    /// How far apart in time the figures of one answer may be.
+    /// How far apart in time the broker may have sampled the figures of one response.
     var lag: Seconds { max(Self.minLag, Self.lagIntervals * (observed.broker?.statisticsInterval ?? 0)) }
 
     /// The shortest window over which two separately sampled figures can be compared. It allows for one ``lag`` at each
@@ -69,13 +69,15 @@ final class Facts {
 
     func isOpen(_ kind: Problem.Kind) -> Bool { open.keys.contains { $0.kind == kind } }
 
+    /// How long a problem must be absent before it ends, scaled to the patience.
     var clearingTime: Seconds { scaled(Self.clearingTime) }
 
     /// The warnings and critical problems that their rules have found within the ``clearingTime``.
     var recentAlarms: [Problem] { open.values.filter { $0.severity > .info && now - $0.seenAt <= clearingTime } }
 
-    /// The time since a node last left or joined. When a node leaves, its clients' share of each counter disappears, so
-    /// a queue's counters cannot be compared across such an event.
+    /// The time since a node last left or joined, less the time for which cached responses may still predate that;
+    /// infinite if no node has. When a node leaves, its clients' share of each counter disappears, so a queue's
+    /// counters cannot be compared across such an event.
     var stableFor: Seconds {
         observed.nodesChangedAt.map { max(0, now - $0 - Timeline<StatsSample>.cacheAge) } ?? .infinity
     }
@@ -93,10 +95,12 @@ final class Facts {
     /// Whether a list has been read, and the last attempt to read it succeeded.
     func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
 
-    /// Whether every list that a rule needs has arrived at least once. A rule about queues also waits for lists such as
-    /// the bindings and consumers, because without them a dead-letter queue would look abandoned.
+    /// Whether the rule for a kind of problem can run yet: none of the lists that it needs still awaits its first
+    /// reading. A rule about queues also waits for lists such as the bindings and consumers, because without them a
+    /// dead-letter queue would look abandoned.
     func canApply(_ kind: Problem.Kind) -> Bool {
         guard findsCauses || kind.rule.layer != .cause else { return false }
+        // These problems are states that the broker reports, so they need no other list.
         guard !kind.isOfCluster, kind != .queueDown else { return true }
         let requiredLists = kind.rule.needs
         let supportingLists: [Source] =
@@ -107,6 +111,7 @@ final class Facts {
 
     // MARK: Queues
 
+    /// The facts about one queue, created on first use; nil if the queue is not listed.
     func queue(_ id: QueueID) -> QueueFacts? {
         if let queue = cachedQueues[id] { return queue }
         cachedQueues[id] = observed.queues[id].map { QueueFacts(id, $0, self) }
@@ -117,6 +122,7 @@ final class Facts {
     /// out.
     lazy var queues: [QueueFacts] = observed.queues.records.filter(isJudged).keys.sorted().compactMap(queue)
 
+    /// Whether a queue belongs in ``queues``. A queue whose settings have not been read yet does not.
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
         guard record.type != .stream, !id.name.hasPrefix("warren."), record.rules != nil else { return false }
         // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
@@ -141,22 +147,28 @@ final class Facts {
 
     /// For each queue, the queues that dead-letter into it.
     lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
-        let ids = observed.queues.records.filter { $0.value.rules?.deadLetterExchange != nil }.keys
-        return ids.sorted().compactMap(queue).reduce(into: [:]) { sourcesByTarget, source in
+        let sourceIDs = observed.queues.records.filter { $0.value.rules?.deadLetterExchange != nil }.keys
+        var sourcesByTarget: [QueueID: [QueueFacts]] = [:]
+        for source in sourceIDs.sorted().compactMap(queue) {
             for target in source.deadLetterTargets { sourcesByTarget[target.id, default: []].append(source) }
         }
+        return sourcesByTarget
     }()
 
+    /// The policies that set a dead-letter exchange.
     lazy var deadLetterPolicies = PolicyIndex(
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
 
+    /// The queues that should be read individually.
     lazy var suspects = DetailRequest.suspects(self)
 
+    /// The objects about which a rule cannot decide without more readings.
     lazy var doubts = Doubt.all(self)
 
+    /// The pauses of queues that used to get messages without a break.
     lazy var silences = Silence.all(self)
 
-    /// The exchanges of each virtual host that show which framework uses it.
+    /// For each virtual host, the exchanges whose names show that a known task framework uses it.
     lazy var frameworkExchanges: [ExactName: [Observations.Tracked<ExchangeInfo>]] = Dictionary(
         grouping: observed.exchanges.values.filter {
             Purpose.retryExchange.matches($0.info.name) || Purpose.resultsMarker.matches($0.info.name)
@@ -164,6 +176,7 @@ final class Facts {
 
     // MARK: Clients
 
+    /// The requests about individual clients, vhosts and nodes that the rules need, including those not yet due.
     lazy var clientQuestions = DetailRequest.aboutClients(self)
 
     /// The channels of a virtual host, by name.
@@ -204,13 +217,17 @@ final class Facts {
     }()
 
     /// The AMQP 1.0 links that consume each queue.
-    lazy var consumingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = observed.connections.values
-        .filter { !$0.links.isEmpty }.sorted { $0.info.name < $1.info.name }.reduce(into: [:]) { found, connection in
+    lazy var consumingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = {
+        let connectionsWithLinks = observed.connections.values.filter { !$0.links.isEmpty }
+        var linksByQueue: [QueueID: [(client: Client, history: Timeline<Link>)]] = [:]
+        for connection in connectionsWithLinks.sorted(by: { $0.info.name < $1.info.name }) {
             for history in connection.links.values {
                 guard let name = history.last?.queue, let vhost = connection.info.vhost else { continue }
-                found[QueueID(vhost: vhost, name: name), default: []].append((Client(connection.info), history))
+                linksByQueue[QueueID(vhost: vhost, name: name), default: []].append((Client(connection.info), history))
             }
         }
+        return linksByQueue
+    }()
 
     /// The client that owns a channel; nil for a consumer that runs inside the broker.
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
@@ -218,6 +235,7 @@ final class Facts {
         var client =
             observed.connections[name].map { Client($0.info) }
             ?? Client(connection: name, name: details.clientTitle ?? name, vhost: vhost ?? "", user: details.user)
+        // Only AMQP 0-9-1 channels have a number. For other protocols, the client is the whole connection.
         client.channel = details.number == nil ? nil : details.name
         return client
     }
@@ -228,20 +246,25 @@ final class Facts {
         return client
     }
 
-    /// The rate per second of a counter that is still rising, and the shortest window in which it rose by more than
-    /// `slack(window)`; nil if there is no such window.
+    /// The rate per second of a counter that is still rising steadily, and the shortest window that shows the rise; nil
+    /// if no window does, or if the counter has since stopped.
+    ///
+    /// - Parameter slack: Given the length of a window, returns the rise that may be mere noise. The counter must rise
+    ///   by more than that.
     func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
     {
-        // A diagnosis that has just started has less history than the shortest period.
+        // Just after the start, the history is shorter than the shortest period, so the whole history is tried first.
         let shortWindows = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
         for window in shortWindows + periods.all {
             guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
             // A long window can include a rise that has ended, and jitter can make that rise seem to continue. So the
             // second half of the window must show the rise too.
             let half = window / 2
-            guard window < periods.trend || counter.change(over: half) > slack(half) / 2 else { continue }
+            let isLongWindow = window >= periods.trend
+            if isLongWindow, counter.change(over: half) <= slack(half) / 2 { continue }
             let rate = counter.rate(over: window)
-            let hasStopped = counter.change(over: max(periods.recent, Self.eventsUntilStopped / rate)) <= 0
+            let longestNormalPause = max(periods.recent, Self.eventsUntilStopped / rate)
+            let hasStopped = counter.change(over: longestNormalPause) <= 0
             return hasStopped ? nil : (rate, window)
         }
         return nil

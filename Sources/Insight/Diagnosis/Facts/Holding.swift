@@ -8,11 +8,16 @@ extension Timeline<StatsSample> {
     /// consumer that rejects everything does not count as stalled, although it never acknowledges.
     var stalledFor: Seconds {
         guard let last else { return 0 }
-        return duration { $0.unacked > 0 && $0.settled == last.settled && $0.delivered > last.delivered - last.unacked }
+        let deliveriesBeforeOldestHeld = last.delivered - last.unacked
+        return duration { sample in
+            sample.unacked > 0 && sample.settled == last.settled && sample.delivered > deliveriesBeforeOldestHeld
+        }
     }
 
     /// How long consumers have usually held messages before the next acknowledgement arrived.
     var usualHold: Seconds {
+        // The ack count stands still while a message is held. Times without a held message get a marker instead, so
+        // that they do not count as pauses.
         let idle = -1
         let acksWhileHolding = map { $0.unacked > 0 ? $0.settled : idle }
         return acksWhileHolding.usualPause { $0 > idle }
@@ -67,6 +72,7 @@ extension QueueFacts {
         return linkStalls(queueUnchangedFor: queueUnchangedFor) + mqttStalls(queueUnchangedFor: queueUnchangedFor)
     }
 
+    /// For each AMQP 1.0 link that has unsettled deliveries, how long it has neither received nor settled one.
     private func linkStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
         (facts.consumingLinks[id] ?? []).compactMap { client, history in
             guard let held = history.last?.unsettled, held > 0 else { return nil }
@@ -75,26 +81,30 @@ extension QueueFacts {
         }
     }
 
+    /// For each MQTT consumer, how long the broker has sent it no message, judging by the bytes sent on its connection.
     private func mqttStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
         consumers.compactMap { consumer in
             guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
                 sentBytes.last != nil
             else { return nil }
+            // Dividing hides most of the small changes that ping responses cause.
             let progress = sentBytes.map { $0 / Self.minMQTTMessageSize }
             return (client, latest.unacked, quietTime(of: progress, or: queueUnchangedFor))
         }
     }
 
     /// For how long a figure has been unchanged. If it was never seen to change, it may have been unchanged for longer
-    /// than it was observed, so the result is at least the estimate `past`.
-    func quietTime<Value>(of figure: Timeline<Value>, or past: Seconds) -> Seconds {
-        figure.rows.count == 1 && figure.span >= facts.lag ? max(figure.span, past) : figure.unchangedFor
+    /// than it was observed, so the result is at least `estimate`.
+    func quietTime<Value>(of figure: Timeline<Value>, or estimate: Seconds) -> Seconds {
+        let wasNeverSeenToChange = figure.rows.count == 1 && figure.span >= facts.lag
+        return wasNeverSeenToChange ? max(figure.span, estimate) : figure.unchangedFor
     }
 }
 
 extension QueueFacts {
     /// How long its AMQP 1.0 links have usually held a message before they took the next one.
     var usualUncountedHold: Seconds {
+        // Times without a held message get a marker instead of the delivery count, so that they do not count as pauses.
         let idle = -1
         let usualHolds = (facts.consumingLinks[id] ?? []).map { link in
             let deliveriesWhileHolding = link.history.map { $0.unsettled > 0 ? $0.deliveryCount : idle }
@@ -103,14 +113,17 @@ extension QueueFacts {
         return usualHolds.max() ?? 0
     }
 
-    /// How long the queue has usually grown before a consumer took something.
+    /// The usual time between two falls in the queue's length. It shows the pace of consumers whose deliveries the
+    /// broker does not count.
     var usualUncountedPause: Seconds {
-        var falls = 0
-        var previous = 0
-        return total.map { count -> Int in
-            falls += count < previous ? 1 : 0
-            previous = count
-            return falls
-        }.usualPause { $0 > 0 }
+        var fallCount = 0
+        var previousLength = 0
+        let fallsSoFar = total.map { length -> Int in
+            if length < previousLength { fallCount += 1 }
+            previousLength = length
+            return fallCount
+        }
+        // The time before the first fall is not a pause between two falls.
+        return fallsSoFar.usualPause { $0 > 0 }
     }
 }

@@ -10,6 +10,7 @@ struct NamePattern {
     private static let minRandomLength = 8
     private static let wildcard = UInt8(ascii: "*")
 
+    /// Replaces each word of the name that contains a digit, and the random part of a server-generated name, with `*`.
     /// Nil if no part of the name looks generated.
     init?(_ name: String) {
         if name.hasPrefix(Self.serverNamed) {
@@ -21,6 +22,7 @@ struct NamePattern {
         var pattern: [UInt8] = []
         var generatedLength = 0
         for word in name.utf8.split(omittingEmptySubsequences: false, whereSeparator: \.isSeparator) {
+            // The last byte of the pattern is the separator before this word.
             let followsWildcard = pattern.dropLast().last == Self.wildcard
             let hasDigit = word.contains(where: \.isDigit)
             if hasDigit { generatedLength += word.count }
@@ -30,7 +32,8 @@ struct NamePattern {
             } else {
                 pattern += hasDigit ? [Self.wildcard] : Array(word)
             }
-            pattern += name.utf8[word.endIndex...].prefix(1)
+            let followingSeparator = name.utf8[word.endIndex...].prefix(1)
+            pattern += followingSeparator
         }
         text = String(decoding: pattern, as: UTF8.self)
         isRandom = generatedLength >= Self.minRandomLength

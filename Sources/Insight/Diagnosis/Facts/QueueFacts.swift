@@ -37,9 +37,9 @@ final class QueueFacts {
     private static let sameTrafficShare = 0.6
     /// The number of messages by which two counters may differ merely because they were sampled separately.
     private static let roundingSlack = 2
-    /// The number of deliveries that may seem to be discarded without counting as a loss is `delivered / deliveries +
-    /// always`. Some deliveries are requeued without being counted, as when a consumer restarts.
-    private static let discardNoise = (deliveries: 200, always: 3)
+    /// The discards that are ignored as noise: one in every `oneIn` deliveries, plus `constant`. Some deliveries are
+    /// requeued without being counted, as when a consumer restarts.
+    private static let discardNoise = (oneIn: 200, constant: 3)
     /// The fractions of its message limit and byte limit at which a queue counts as full. They are below 1 because a
     /// consumer may just have taken some messages.
     private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
@@ -59,6 +59,7 @@ final class QueueFacts {
         self.facts = facts
         let backlog = facts.observed.backlogs[id]
         var latest = record.latest ?? StatsSample(nil)
+        // Prefer the counts that the screen shows, so that a problem's text agrees with the queue's row.
         if let backlog { latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total) }
         self.backlog = backlog
         self.latest = latest
@@ -87,13 +88,16 @@ final class QueueFacts {
     var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
 
     /// The consumers that get messages and must acknowledge them, without Warren's own.
-    lazy var consumers: [Consumer] = (record.consumers ?? []).filter {
-        $0.active != false && $0.ackRequired != false && !$0.consumerTag.hasPrefix("warren.")
-    }.map {
-        Consumer(
-            info: $0, client: facts.client(of: $0.channelDetails, in: id.vhost),
-            channel: $0.channelDetails?.name.flatMap { facts.observed.channels[$0]?.history })
-    }
+    lazy var consumers: [Consumer] = {
+        let acknowledgingConsumers = (record.consumers ?? []).filter {
+            $0.active != false && $0.ackRequired != false && !$0.consumerTag.hasPrefix("warren.")
+        }
+        return acknowledgingConsumers.map { info in
+            let client = facts.client(of: info.channelDetails, in: id.vhost)
+            let channelHistory = info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.history }
+            return Consumer(info: info, client: client, channel: channelHistory)
+        }
+    }()
 
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
@@ -115,9 +119,11 @@ final class QueueFacts {
         let areConsumersKnown = !hasConsumers || record.consumers?.isEmpty == false
         guard facts.hasCounters, areConsumersKnown else { return 0 }
         guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
-        return record.uncountedAt.map { max(0, history.end - $0 - facts.lag) } ?? .infinity
+        guard let lastUncountedConsumerAt = record.uncountedAt else { return .infinity }
+        return max(0, history.end - lastUncountedConsumerAt - facts.lag)
     }
 
+    /// Whether the broker's counters are known to include all current deliveries of the queue.
     var isCounted: Bool { countedFor > 0 }
 
     /// For how long its counters have been complete, so that a difference between them proves a loss.
@@ -139,6 +145,7 @@ final class QueueFacts {
 
     // MARK: Role
 
+    /// What the queue is used for, judged by its consumers, name, settings and routing. The default is a work queue.
     lazy var role: QueueRole = {
         if hasConsumers { return .work }
         if QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil { return .session }
@@ -159,19 +166,25 @@ final class QueueFacts {
     /// The queues that send their failed messages here.
     var failingSources: [QueueFacts] { (facts.deadLetterSources[id] ?? []).filter { !$0.isDelay && $0.id != id } }
 
-    /// A queue that clients publish to and that had consumers is a work queue, even if it gets dead letters too.
+    /// Whether clients publish to the queue and it has had consumers. Such a queue is a work queue, even if it gets
+    /// dead letters too.
     private var isFedByPublishers: Bool { wasConsumed && latest.published > 0 }
 
-    /// Whether an application takes its messages. If so, a name that suggests an error queue is a coincidence.
+    /// Whether an application consumes or polls the queue, and no other queue sends its failed messages here. If so, a
+    /// name that suggests an error queue is a coincidence.
     private var isReadByApplication: Bool {
         guard failingSources.isEmpty else { return false }
-        return record.hadApplication || history.map(\.emptyPolls).rows.count > Self.maxManualPolls
+        if record.hadApplication { return true }
+        let pollingSeriesCount = history.map(\.emptyPolls).rows.count
+        return pollingSeriesCount > Self.maxManualPolls
     }
 
+    /// Whether the queue only delays messages: nobody consumes it, and its messages are meant to expire and be
+    /// dead-lettered.
     private lazy var isDelay: Bool = {
         guard rules.deadLetterExchange != nil, !hasConsumers else { return false }
-        // Ignore past acknowledgements here and check only for a consumer. Someone may once have moved the messages out
-        // of the queue, which the broker counts as consuming.
+        // If the name says that this is a delay queue, only a consumer disproves it. Past acknowledgements do not,
+        // because the broker also counts them when someone moves messages out of the queue.
         if Purpose.delayQueue.matches(id.name) && !Purpose.errorQueue.matches(id.name) {
             return record.consumedAt == nil
         }
@@ -197,12 +210,14 @@ final class QueueFacts {
         // long windows, and a pause in publishing distorts them over short ones.
         return [span, span / 2, span / 8].contains { window in
             let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
+            // That the siblings got nothing in a part of the span proves nothing.
             guard siblingRate > 0 || window == span else { return false }
             return siblingRate >= Self.sameTrafficShare * published.rate(over: window)
         }
     }
 
-    /// The queues with consumers that have a binding which matches the same messages as one of these.
+    /// The queues with consumers that are bound to the same exchange as this queue, with a key that also reaches this
+    /// queue.
     private func consumedSiblings(sharing ownBindings: [BindingInfo], _ routing: RoutingTable) -> [QueueFacts] {
         let candidates = Set(ownBindings.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
         func overlapsOwnBindings(_ binding: BindingInfo) -> Bool {
@@ -231,12 +246,13 @@ final class QueueFacts {
     /// The queues that get its dead letters.
     var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
 
-    /// The IDs of ``deadLetterTargets``. If the routing keys are not known, an exchange that also feeds this queue
-    /// could route anywhere. In that case only the certain routes count.
+    /// The IDs of ``deadLetterTargets``.
     private lazy var targetIDs: [QueueID] = {
-        let names = (deadLetterRoutes ?? []).flatMap { each in
-            each.route.queues.contains(id.name.exact)
-                ? each.route.queues.filter(each.route.certainQueues.contains) : each.route.queues
+        let names = (deadLetterRoutes ?? []).map(\.route).flatMap { route -> [ExactName] in
+            // An exchange that also feeds this queue could route anywhere if the routing keys are not known. In that
+            // case, count only the queues that the dead letters are certain to reach.
+            let leadsBackHere = route.queues.contains(id.name.exact)
+            return leadsBackHere ? route.queues.filter(route.certainQueues.contains) : route.queues
         }
         return Set(names).sorted().map { QueueID(vhost: id.vhost, name: $0.wrappedValue) }
     }()
@@ -249,7 +265,8 @@ final class QueueFacts {
         return policy?.name == appliedPolicy ? nil : policy?.name
     }
 
-    /// Whether it has appeared since the exchanges or the bindings were read.
+    /// Whether the queue appeared more than a second after the exchanges or the bindings were last read, so that these
+    /// lists may lack its routes.
     private var isNewerThanRouting: Bool {
         let routingReadAt = min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0)
         let wasInFirstList = record.firstSeen == facts.observed.queues.firstListedAt
@@ -268,18 +285,21 @@ final class QueueFacts {
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
         let deadEnds = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
-        // Messages that were sent to the queue by its name have that name as their key, regardless of its bindings.
+        let areAllDeadEnds = deadEnds.count == routes.count
+        // The routes cover only the keys of the queue's bindings. A message that came through the default exchange has
+        // the queue's name as its key, and the dead-letter exchange may route that key.
         let exchangeID = ObjectID(vhost: id.vhost, name: exchange)
         let keepsOriginalKey = rules.deadLetterKey == nil
-        let mayComeByName =
+        let routesQueueName =
             keepsOriginalKey && !routing.route(from: exchangeID, keys: [Array(id.name.utf8)]).queues.isEmpty
-        guard deadEnds.count == routes.count, !mayComeByName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
+        guard areAllDeadEnds, !routesQueueName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         return .noRoute(exchange: exchange, key: deadEnds.first?.key)
     }()
 
     // MARK: Losses
 
-    /// How far ``StatsSample/unread`` can be off over a window, because its figures are sampled at different moments.
+    /// By how many messages the change of ``StatsSample/unread`` over a window can be wrong. Its figures are sampled up
+    /// to ``Facts/lag`` apart, so the traffic of one lag at each end of the window may be miscounted.
     func unreadSlack(over window: Seconds) -> Int {
         let traffic = history.map { $0.published + $0.delivered }
         let trafficAtEnd = traffic.change(over: facts.lag)
@@ -294,6 +314,7 @@ final class QueueFacts {
         return loss.flatMap { $0.window <= countersCompleteFor ? $0 : nil }
     }()
 
+    /// The messages per second that are proven to leave the queue without being delivered; nil if none are.
     var unreadRate: Double? { unread?.rate }
 
     /// The delivered messages per second that are proven to be rejected for good; nil if none are.
@@ -301,7 +322,7 @@ final class QueueFacts {
         // Deliveries and acks are sampled together. Only the unacknowledged count is from a different moment.
         let discards = facts.steadyRate(of: history.map(\.discarded)) { window in
             let mostHeld = history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0
-            let noise = delivered.change(over: window) / Self.discardNoise.deliveries + Self.discardNoise.always
+            let noise = delivered.change(over: window) / Self.discardNoise.oneIn + Self.discardNoise.constant
             // The held messages can distort the count at both ends of the window.
             return 2 * mostHeld + noise
         }
@@ -327,7 +348,7 @@ final class QueueFacts {
         return bytesWithNextMessage >= Self.fullShare.ofBytes * Double(limit) ? .bytes(limit) : nil
     }()
 
-    /// When it will reach its limit if it goes on growing as it has; nil if it will not.
+    /// When the queue will reach its limit if it goes on growing as it has; nil if it will not, or is full already.
     var forecast: Forecast? {
         let readyBytes = backlog?.readyBytes ?? record.info?.messageBytesReady
         guard reachedLimit == nil,

@@ -71,9 +71,12 @@ extension ProblemRule {
     static var explains: Set<Problem.Kind> { [] }
     static func doubts(in facts: Facts) -> [Doubt] { [] }
 
+    /// Wraps this evidence in a detection. Its objects are the subject, `others` and the clients at fault.
+    ///
     /// - Parameters:
+    ///   - others: The other objects that take part in the problem.
     ///   - lasted: For how long the evidence has shown the problem.
-    ///   - chart: The figure that shows it, as far back as it is known.
+    ///   - chart: The figure that shows the problem, as far back as it is known.
     func detection(
         _ severity: Problem.Severity, _ subject: BrokerObject, with others: [BrokerObject] = [], lasted: Seconds,
         chart: (figure: Chart.Figure, timeline: Timeline<Int>)? = nil
@@ -215,8 +218,8 @@ extension Problem {
         /// Whether it is a symptom of a queue that is reported only if no other problem of that queue explains it.
         package var isGeneral: Bool { [.workWaits, .workRepeats, .messagesDisappear].contains(self) }
 
-        /// Whether it is about the broker or a node. Such a problem is a state that the broker reports, so it ends at
-        /// once.
+        /// Whether this is a reported state of the broker or a node, rather than something inferred from figures. Such
+        /// a problem ends as soon as it is no longer reported.
         package var isOfCluster: Bool { [.brokerUnreachable, .nodeDown, .partition, .alarm].contains(self) }
     }
 }

@@ -7,12 +7,14 @@ struct Doubt {
     let subject: BrokerObject
     let lists: [Source]
 
-    /// The doubts of all rules. There are doubts only shortly after the start, because later the diagnosis has enough
-    /// history of its own.
+    /// The doubts of all rules, except those about a problem that is already open or a list that cannot be read. There
+    /// are doubts only shortly after the start, because later the diagnosis has enough history of its own.
     static func all(_ facts: Facts) -> [Doubt] {
         guard facts.observedFor < facts.periods.trend else { return [] }
         return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in
-            kind.rule.doubts(in: facts).filter { $0.lists.allSatisfy(facts.has) && !facts.isOpen(kind, $0.subject) }
+            kind.rule.doubts(in: facts).filter { doubt in
+                doubt.lists.allSatisfy(facts.has) && !facts.isOpen(kind, doubt.subject)
+            }
         }
     }
 

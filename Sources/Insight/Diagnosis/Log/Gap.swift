@@ -19,7 +19,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case alarmsUnknown
     /// No recent answer tells the state of these nodes.
     case nodesUnknown([String])
-    /// The links between the nodes are in doubt, because the broker is waiting for a node that it does not name.
+    /// It is not known whether the nodes reach each other, because the broker's responses are held up by a node that it
+    /// does not name.
     case linksUnknown
     case statisticsOff
     /// The user has no permission in these virtual hosts.
@@ -29,7 +30,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// These queues look suspicious and have yet to be read individually.
     case suspectsUnread(Queues)
     /// These queues have had messages for as long as they were observed, which is too short to judge their consumers.
-    /// Recordings from before version 0.4 do not have their names.
+    /// `ids` is nil in recordings from before version 0.4.
     case observedBriefly(Queues, ids: [QueueID]?)
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
     case undecided([BrokerObject])
@@ -51,7 +52,7 @@ package enum Gap: Hashable, Sendable, Codable {
     }
 
     /// Whether the gap exists only because the first responses about the queues have not arrived yet.
-    var isOfFirstLook: Bool {
+    var awaitsFirstResponses: Bool {
         switch self {
         case .notRead, .suspectsUnread: true
         default: false
@@ -81,9 +82,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
         case .otherUsersClients: "clients of other users"
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
-        case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.words
+        case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.countText
         case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
-        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.words)"
+        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.countText)"
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
             (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed
@@ -117,30 +118,34 @@ package enum Gap: Hashable, Sendable, Codable {
     func narrowed(to vhost: String) -> Gap? {
         switch self {
         case .undecided(let objects):
-            objects.contains { $0.belongs(to: vhost) } ? .undecided(objects.filter { $0.belongs(to: vhost) }) : nil
-        case .closedVhosts(let names): names.contains { $0.exact == vhost.exact } ? .closedVhosts([vhost]) : nil
-        case .directReplies(let names): names.contains { $0.exact == vhost.exact } ? self : nil
+            let objectsInVhost = objects.filter { $0.belongs(to: vhost) }
+            return objectsInVhost.isEmpty ? nil : .undecided(objectsInVhost)
+        case .closedVhosts(let names): return names.contains { $0.exact == vhost.exact } ? .closedVhosts([vhost]) : nil
+        case .directReplies(let names): return names.contains { $0.exact == vhost.exact } ? self : nil
         case .shovelTargetsUnknown(let ids):
-            ids.contains { $0.vhost.exact == vhost.exact }
-                ? .shovelTargetsUnknown(ids.filter { $0.vhost.exact == vhost.exact }) : nil
-        case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
+            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
+            return idsInVhost.isEmpty ? nil : .shovelTargetsUnknown(idsInVhost)
+        case .suspectsUnread(let queues): return queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues, let ids):
-            queues[vhost].map { .observedBriefly([vhost: $0], ids: ids?.filter { $0.vhost.exact == vhost.exact }) }
-        case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
-        case .countersUnsettled(let queues): queues[vhost].map { .countersUnsettled([vhost: $0]) }
+            guard let count = queues[vhost] else { return nil }
+            return .observedBriefly([vhost: count], ids: ids?.filter { $0.vhost.exact == vhost.exact })
+        case .deliveriesNotCounted(let queues): return queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
+        case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread:
-            self
+            return self
         }
     }
 
+    /// Everything that was not checked. While a list still awaits its first reading, ``notRead`` stands for all gaps
+    /// except those of unanswered requests.
     static func all(_ facts: Facts) -> [Gap] {
         let requestGaps = ofRequests(facts)
         if Source.allCases.contains(where: facts.observed.awaitsFirstReading) { return [.notRead] + requestGaps }
         return requestGaps + ofAccess(facts) + ofObservation(facts) + ofCounters(facts)
     }
 
-    /// The lists, objects and nodes about which the broker has not answered.
+    /// The gaps for the lists, objects and nodes about which the broker has not answered.
     private static func ofRequests(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps = Source.allCases.compactMap { source in
@@ -156,14 +161,13 @@ package enum Gap: Hashable, Sendable, Codable {
         return gaps
     }
 
-    /// What the broker does not report, or does not show to this user.
+    /// The gaps for what the broker does not report, or does not show to this user.
     private static func ofAccess(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps: [Gap] = []
-        if observed.failures[.nodes] == nil, observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil })
-        {
-            gaps.append(.alarmsUnknown)
-        }
+        let hasNodeWithoutAlarmData = observed.nodes.contains { $0.state.isServing && $0.alarms == nil }
+        // If the nodes could not be listed at all, that failure is a gap of its own.
+        if hasNodeWithoutAlarmData, observed.failures[.nodes] == nil { gaps.append(.alarmsUnknown) }
         if !facts.hasCounters { gaps.append(.statisticsOff) }
         let closedVhosts = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
         if !closedVhosts.isEmpty { gaps.append(.closedVhosts(closedVhosts)) }
@@ -171,11 +175,11 @@ package enum Gap: Hashable, Sendable, Codable {
         return gaps
     }
 
-    /// The objects that have not been read yet, or not for long enough.
+    /// The gaps for the objects that have not been read yet, or not for long enough.
     private static func ofObservation(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps: [Gap] = []
-        let unreadSuspects = facts.suspects.filter { $0.isFirst && $0.isUrgent }
+        let unreadSuspects = facts.suspects.filter { $0.isUnread && $0.isUrgent }
         if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
         let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
         if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
@@ -188,7 +192,7 @@ package enum Gap: Hashable, Sendable, Codable {
         return gaps
     }
 
-    /// The losses that the broker's figures cannot show.
+    /// The gaps for the losses that the broker's figures cannot show.
     private static func ofCounters(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps: [Gap] = []
@@ -208,7 +212,8 @@ package enum Gap: Hashable, Sendable, Codable {
 }
 
 extension BrokerObject {
-    /// An object without a virtual host, such as a user, belongs to all of them.
+    /// Whether this object is the named virtual host, or is in it. An object without a virtual host, such as a user,
+    /// belongs to all of them.
     fileprivate func belongs(to name: String) -> Bool {
         if type == .vhost { return self.name.exact == name.exact }
         return vhost.isEmpty || vhost.exact == name.exact
@@ -216,9 +221,11 @@ extension BrokerObject {
 }
 
 extension Gap.Queues {
+    /// Counts the queues of each virtual host.
     fileprivate init(_ ids: [QueueID]) { self.init(ids.map { ($0.vhost, 1) }, uniquingKeysWith: +) }
 
-    fileprivate var words: String { values.reduce(0, &+).counting("queue") }
+    /// The total over all virtual hosts: "3 queues".
+    fileprivate var countText: String { values.reduce(0, &+).counting("queue") }
 }
 
 extension QueueFacts {
@@ -227,7 +234,9 @@ extension QueueFacts {
         guard role == .work, !facts.troubledObjects.contains(object) else { return false }
         // On RabbitMQ, wait until the queue's stored samples have been requested, because they may settle the question.
         guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }
+        // Consumers that have not finished a job yet may be stuck, or may just have long jobs.
         if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
-        return history.span < facts.scaled(BacklogGrowth.minTime) && history.rows.allSatisfy { $0.value.total > 0 }
+        let isTooShortForTrend = history.span < facts.scaled(BacklogGrowth.minTime)
+        return isTooShortForTrend && history.rows.allSatisfy { $0.value.total > 0 }
     }
 }

@@ -2,10 +2,10 @@
 enum Layer: Hashable, Sendable {
     /// The broker itself reports that something is down or blocked.
     case state
-    /// It decides whether there is a problem, from what can be observed.
+    /// The rule decides from what can be observed whether there is a problem.
     case symptom(Symptom)
-    /// It explains a symptom and suggests a remedy. It starts from the symptom's evidence, so it finds nothing without
-    /// one.
+    /// The rule explains a symptom and suggests a remedy. It starts from the symptom's evidence, so it finds nothing
+    /// unless there is a symptom.
     case cause
 }
 
@@ -31,11 +31,12 @@ enum Symptom: CaseIterable, Sendable {
 struct SymptomMemory: Sendable {
     private var sightings: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
 
+    /// The most recent evidence of one type of symptom on an object; nil if none is remembered.
     subscript<Found: ProblemRule>(type: Found.Type, of subject: BrokerObject) -> Found? {
         sightings[Problem.Key(kind: Found.kind, subject: subject)]?.evidence as? Found
     }
 
-    /// Keeps a symptom for as long as its problem would stay open.
+    /// Remembers the general symptoms among the detections, and forgets those not seen within the clearing time.
     mutating func update(with detections: [Detection], _ facts: Facts) {
         sightings = sightings.filter { facts.now - $0.value.at <= facts.clearingTime }
         for detection in detections where detection.key.kind.isGeneral {

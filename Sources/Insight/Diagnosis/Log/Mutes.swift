@@ -22,7 +22,8 @@ package struct Mutes: Hashable, Sendable, Codable {
     /// Mutes nothing.
     package init() {}
 
-    /// Mutes a problem until it gets worse. Times are seconds since 1970. If `until` is nil, the mute never expires.
+    /// Mutes a problem until it gets worse, replacing any earlier mute of it, and removes the expired mutes. Times are
+    /// seconds since 1970. If `until` is nil, the mute never expires.
     package mutating func mute(_ problem: Problem, until: Seconds?, now: Seconds) {
         all.removeAll { $0.key == problem.key || ($0.until ?? .infinity) <= now }
         all.append(Mute(key: problem.key, until: until, severity: problem.severity, size: problem.cause.size))
@@ -31,13 +32,15 @@ package struct Mutes: Hashable, Sendable, Codable {
     /// Does nothing if the problem is not muted.
     package mutating func unmute(_ key: Problem.Key) { all.removeAll { $0.key == key } }
 
-    /// Applies only the difference between two other values, so that two consoles do not overwrite each other's mutes.
+    /// Applies the changes that turned `old` into `new`, and leaves all other mutes alone. This way, two consoles do
+    /// not overwrite each other's mutes.
     package mutating func apply(changesFrom old: Mutes, to new: Mutes) {
         let changedKeys = Set(old.all).symmetricDifference(new.all).map(\.key)
         all = all.filter { !changedKeys.contains($0.key) } + new.all.filter { changedKeys.contains($0.key) }
     }
 
-    /// The mute that covers a problem at a time since 1970; nil if there is none, or if the problem has become worse.
+    /// The mute that covers a problem; nil if there is none, if it has expired, or if the problem has become worse.
+    /// `now` is in seconds since 1970.
     package func mute(of problem: Problem, at now: Seconds) -> Mute? {
         all.first { mute in
             guard mute.key == problem.key, (mute.until ?? .infinity) > now else { return false }

@@ -69,11 +69,12 @@ package struct Problem: Sendable {
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
     package var summary: String {
-        let words = cause.summary + (kind.isGeneral && parent == nil ? "; the cause is unknown" : "")
+        let isUnexplainedSymptom = kind.isGeneral && parent == nil
+        let text = cause.summary + (isUnexplainedSymptom ? "; the cause is unknown" : "")
         return switch freshness {
-        case .current: words
-        case .stale: "stale: " + words
-        case .clearing: "until just now: " + words
+        case .current: text
+        case .stale: "stale: " + text
+        case .clearing: "until just now: " + text
         }
     }
 
@@ -114,12 +115,19 @@ package struct Chart: Sendable {
     /// The times of the first and the last value.
     package let start, end: Seconds
 
+    /// Samples the last ten minutes of a timeline at evenly spaced times; nil if the timeline covers no time.
     init?(_ figure: Figure, _ timeline: Timeline<Int>) {
         let span = min(timeline.span, Seconds(KeptCounters.span))
         guard span > 0 else { return nil }
+        // Use the broker's sampling interval, unless that gives too few or too many steps.
         let step = max(span / Self.maxSteps, min(Seconds(KeptCounters.step), span / Self.minSteps))
-        let levels = stride(from: 0, through: span, by: step).reversed().map { Double(timeline.value(ago: $0) ?? 0) }
-        values = figure.isRate ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
+        let agesOldestFirst = stride(from: 0, through: span, by: step).reversed()
+        let levels = agesOldestFirst.map { Double(timeline.value(ago: $0) ?? 0) }
+        if figure.isRate {
+            values = zip(levels, levels.dropFirst()).map { earlier, later in max(0, later - earlier) / step }
+        } else {
+            values = levels
+        }
         self.figure = figure
         start = timeline.end - step * Seconds(values.count - 1)
         end = timeline.end

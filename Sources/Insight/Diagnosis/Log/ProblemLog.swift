@@ -39,8 +39,10 @@ package struct ProblemLog: Sendable, Codable {
         self = diagnosis.log
     }
 
+    /// Applies the detections of one evaluation: begins or continues their problems, ends the problems that are over,
+    /// links effects to their causes, and notes what was not checked.
     mutating func update(with detections: [Detection], _ facts: Facts) {
-        let hadNoProblems = open.isEmpty
+        let hadProblems = !open.isEmpty
         var previousProblems = Dictionary(open.map { ($0.key, $0) }) { $1 }
         open = detections.uniqued(on: \.key).map { detection in
             Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
@@ -50,19 +52,22 @@ package struct ProblemLog: Sendable, Codable {
         sortOpenProblems()
         linkToCauses(slack: facts.periods.recent)
         let hasCoverageChanged = updateCoverage(facts)
-        if !hadNoProblems || !open.isEmpty || hasCoverageChanged { revision += 1 }
+        // The figures of an open problem may change at every evaluation, so they are not compared.
+        if hadProblems || !open.isEmpty || hasCoverageChanged { revision += 1 }
     }
 
     /// Ends the problems that their rules no longer find, or keeps them open until that is certain.
     private mutating func endOrKeep(undetected: [Problem], _ facts: Facts) {
         let now = facts.now
-        let newSubjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
-        // A problem of the whole broker is superseded once the object at fault is found.
-        let newKinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
+        let newProblems = open.filter { $0.foundAt == now }
+        let newSubjects = Set(newProblems.filter { $0.severity > .info }.map(\.subject))
+        let newKinds = Set(newProblems.map(\.kind))
         let undetectedProblems = undetected.sorted {
             ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id)
         }
         for var problem in undetectedProblems {
+            // A problem of the whole broker is superseded once the object at fault is found. Any other problem is
+            // superseded by a new warning or critical problem of its subject.
             problem.isSuperseded =
                 problem.subject == .broker ? newKinds.contains(problem.kind) : newSubjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
@@ -71,6 +76,7 @@ package struct ProblemLog: Sendable, Codable {
                 continue
             }
             problem.freshness = .current
+            // A reported state lasts until it is seen to be over. Any other problem ended when it was last seen.
             problem.end = problem.kind.isOfCluster ? now : problem.seenAt
             problem.hasLostQueue =
                 problem.kind == .queueDown && !facts.observed.isScreened
@@ -92,12 +98,12 @@ package struct ProblemLog: Sendable, Codable {
         roles = Dictionary(uniqueKeysWithValues: nonWorkQueues.map { ($0.id, $0.role) })
         uncounted = UncountedTraffic.all(facts)
         uncountedProtocols = UncountedTraffic.protocols(facts)
-        hasLooked = hasLooked || !notChecked.contains { $0.isOfFirstLook }
+        hasLooked = hasLooked || !notChecked.contains { $0.awaitsFirstResponses }
         return previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
     }
 
-    /// Whether a problem that its rule no longer finds has ended. It has ended once newer readings have not shown it
-    /// for a while. Without newer readings nothing is known, so it stays open.
+    /// Whether a problem that its rule no longer finds has ended. Most problems end once newer readings have not shown
+    /// them for a while. Without newer readings nothing is known, so they stay open.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
         // A node whose state is unknown may still have the problem.
@@ -120,18 +126,22 @@ package struct ProblemLog: Sendable, Codable {
         return hasNewerReadings && facts.now > problem.seenAt + clearingTime
     }
 
-    /// Sets each problem's parent to the first problem that explains it. If that problem has a parent itself, that
-    /// parent is used.
+    /// Sets each problem's parent to the first problem that explains it, or to that problem's own parent. One pass is
+    /// enough, because ``open`` is sorted so that causes come before their effects.
+    ///
+    /// - Parameter slack: How much later than its effect a problem of the cluster may seem to have begun.
     private mutating func linkToCauses(slack: Seconds) {
         var causesByObject: [BrokerObject: [Int]] = [:]
         var clusterCauses: [Int] = []
         for (index, problem) in open.enumerated() {
-            let candidates =
-                problem.objects.flatMap { causesByObject[$0] ?? [] }
-                + clusterCauses.filter { open[$0].begin - slack <= problem.begin }
+            // All of these are indices into `open`.
+            let causesOnSameObjects = problem.objects.flatMap { causesByObject[$0] ?? [] }
+            let earlierClusterCauses = clusterCauses.filter { open[$0].begin - slack <= problem.begin }
+            let candidates = causesOnSameObjects + earlierClusterCauses
             let causeIndex = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
             open[index].parent = causeIndex.map { open[$0].parent ?? open[$0].key }
-            guard problem.severity > .info, !problem.kind.rule.explains.isEmpty else { continue }
+            let canExplainOthers = problem.severity > .info && !problem.kind.rule.explains.isEmpty
+            guard canExplainOthers else { continue }
             if problem.kind.isOfCluster { clusterCauses.append(index) }
             for object in problem.objects { causesByObject[object, default: []].append(index) }
         }
@@ -139,27 +149,32 @@ package struct ProblemLog: Sendable, Codable {
 }
 
 extension Problem {
-    /// Whether the readings that show it are stale. Nodes are asked individually, so their state depends on no list.
+    /// Whether the readings that show this problem are out of date, because the broker is unreachable or a list that
+    /// its rule needs has not arrived.
     fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
+        // The broker and its nodes are asked directly, so their states depend on no list.
         if kind.isOfCluster, kind != .alarm { return false }
-        let staleSources =
-            kind == .alarm ? [Source.nodes].filter(observed.overdue.contains) : kind.rule.needs.filter(observed.isStale)
-        return observed.contactFailure != nil || !staleSources.isEmpty
+        if observed.contactFailure != nil { return true }
+        // If listing the nodes fails, the alarms can still be read separately. So only an overdue list counts.
+        if kind == .alarm { return observed.overdue.contains(.nodes) }
+        return kind.rule.needs.contains(where: observed.isStale)
     }
 
+    /// Creates the problem for a detection. If it continues an open problem, it keeps that problem's start.
     fileprivate init(_ detection: Detection, continuing old: Problem?, _ facts: Facts) {
         // A problem whose severity rises above `info` counts as a new problem.
-        let old = old?.severity == .info && detection.severity > .info ? nil : old
+        let hasBecomeAlarm = old?.severity == .info && detection.severity > .info
+        let old = hasBecomeAlarm ? nil : old
         let begin = facts.now - detection.lasted
         // The start of the problem is known only if the evidence also covers some time before that start.
-        let knownFrom = detection.chart.map { facts.now - $0.timeline.span } ?? facts.observed.startedAt ?? facts.now
+        let chartStart = detection.chart.map { facts.now - $0.timeline.span }
+        let knownFrom = chartStart ?? facts.observed.startedAt ?? facts.now
         let evidenceStart = min(knownFrom, facts.observed.startedAt ?? .infinity)
         let hasEarlierEvidence = begin > evidenceStart + facts.lag
         self.init(
             key: detection.key, severity: detection.severity, objects: detection.objects, cause: detection.cause,
             begin: old?.begin ?? begin,
-            isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown
-                ?? hasEarlierEvidence,
+            isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown ?? hasEarlierEvidence,
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
         guard subject.type == .queue, let backlog = facts.observed.backlogs[subject.id] else { return }

@@ -10,6 +10,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         case measured(Double)
         case unknown
 
+        /// Adds a rate to a running total, which is nil at first. The sum is unknown if either part is.
         fileprivate static func + (left: Rate?, right: Rate) -> Rate {
             guard let left else { return right }
             if case (.measured(let one), .measured(let other)) = (left, right) { return .measured(one + other) }
@@ -22,6 +23,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// The rate of deliveries that the counters miss; nil if all deliveries are counted.
     package var outgoing: Rate?
 
+    /// The names of the protocols that connected clients use and whose messages RabbitMQ does not count.
     static func protocols(_ facts: Facts) -> [String] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
         let protocolNames = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
@@ -32,6 +34,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return Set(protocolNames).sorted()
     }
 
+    /// The uncounted traffic of each queue that has any: dead letters on every broker, and on RabbitMQ also the
+    /// messages of AMQP 1.0, MQTT and stream clients and of local shovels.
     static func all(_ facts: Facts) -> [QueueID: UncountedTraffic] {
         var traffic: [QueueID: UncountedTraffic] = [:]
         // No counter includes the dead letters that arrive in a queue.
@@ -53,7 +57,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return traffic
     }
 
-    /// Uncounted messages that reach each of some queues.
+    /// Uncounted messages from one source. Each of `queues` receives them at `rate`.
     private typealias Inflow = (queues: [QueueID], rate: Rate)
 
     /// What AMQP 1.0 links publish.
@@ -64,6 +68,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         }
     }
 
+    /// What one link publishes; nil if it is a consumer, or if its address names no queue or exchange. The rate is
+    /// unknown unless every message is certain to reach all the queues.
     private static func inflow(from link: Timeline<Link>, in vhost: String, _ facts: Facts) -> Inflow? {
         guard let latest = link.last, !latest.isConsumer else { return nil }
         // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
@@ -76,6 +82,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return (queues, isExact ? rate(of: link, facts) : .unknown)
     }
 
+    /// What MQTT clients may publish. Their topics are not known, so it may reach any queue bound to `amq.topic`.
     private static func mqttInflows(_ facts: Facts) -> [Inflow] {
         vhosts(withClients: \.isMQTT, facts).map { vhost in
             (routedQueues(from: "amq.topic", key: nil, in: vhost, facts).queues, .unknown)
@@ -87,7 +94,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return localShovels.map { (facts.targets(of: $0) ?? [], .unknown) }
     }
 
-    /// The deliveries to a queue's uncounted consumers; nil if it has none.
+    /// The rate of deliveries to a queue's uncounted consumers; nil if it has none. It can be measured only if all of
+    /// them are AMQP 1.0 links.
     private static func outgoingRate(of id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Rate? {
         guard let uncountedConsumers = record.consumers?.count(where: { !$0.isCounted }), uncountedConsumers > 0 else {
             return nil
@@ -100,6 +108,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         Set(facts.observed.connections.values.map(\.info).filter(matches).compactMap(\.vhost))
     }
 
+    /// The queues that a message to an exchange may reach, and whether it is certain to reach all of them. A nil `key`
+    /// stands for any routing key.
     private static func routedQueues(from exchange: String, key: String?, in vhost: String, _ facts: Facts) -> (
         queues: [QueueID], isExact: Bool
     ) {
@@ -108,8 +118,10 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         return (route.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) }, route.isExact)
     }
 
+    /// A link's recent deliveries per second; unknown until it has been read twice.
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {
+        guard link.span > 0 else { return .unknown }
         // Clamp the rate at 0, because the delivery count wraps around at 2³².
-        link.span > 0 ? .measured(max(0, link.map(\.deliveryCount).rate(over: facts.lag))) : .unknown
+        return .measured(max(0, link.map(\.deliveryCount).rate(over: facts.lag)))
     }
 }

@@ -47,7 +47,10 @@ package struct Verdict: Sendable {
     /// The parts of the broker that were not checked, and why. Empty only if everything was checked.
     package let notChecked: [Gap]
 
-    /// - Parameter vhost: Nil for all. The problems of the broker and its nodes concern every virtual host.
+    /// Groups the open problems of a log into lines, and sorts these into alarms, notes and muted problems.
+    ///
+    /// - Parameter vhost: The virtual host to show, or nil for all. The problems of the broker and its nodes concern
+    ///   every virtual host.
     package init(_ log: ProblemLog = ProblemLog(), vhost: String? = nil, isMuted: (Problem) -> Bool = { _ in false }) {
         let problems = log.open.filter { problem in vhost.map(problem.concerns) ?? true }
         let entries = problems.map { (problem: $0, isMuted: isMuted($0)) }
@@ -55,14 +58,22 @@ package struct Verdict: Sendable {
         alarms = lines.filter { $0.severity > .info }
         notes = lines.filter { $0.severity == .info }
         muted = Self.lines(entries.filter(\.isMuted).map(\.problem))
-        notChecked = vhost.map { name in log.notChecked.compactMap { $0.narrowed(to: name) } } ?? log.notChecked
+        if let vhost {
+            notChecked = log.notChecked.compactMap { $0.narrowed(to: vhost) }
+        } else {
+            notChecked = log.notChecked
+        }
     }
 
     /// Groups problems under their causes. A problem whose cause is not in the list gets its own line.
     private static func lines(_ problems: [Problem]) -> [Line] {
         let keys = Set(problems.map(\.key))
-        let problemsByParent = Dictionary(grouping: problems) { $0.parent.flatMap { keys.contains($0) ? $0 : nil } }
-        let lines = (problemsByParent[nil] ?? []).map { Line(problem: $0, effects: problemsByParent[$0.key] ?? []) }
+        let problemsByParent = Dictionary(grouping: problems) { problem -> Problem.Key? in
+            guard let parent = problem.parent, keys.contains(parent) else { return nil }
+            return parent
+        }
+        let causes = problemsByParent[nil] ?? []
+        let lines = causes.map { Line(problem: $0, effects: problemsByParent[$0.key] ?? []) }
         return lines.sorted { $0.isWorse(than: $1) }
     }
 }

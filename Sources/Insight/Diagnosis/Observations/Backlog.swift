@@ -33,13 +33,17 @@ package struct Headroom: Sendable {
     private let messages: Double
 
     /// Nil for a queue without a limit. New messages are assumed to have the average size of the ready ones.
+    ///
+    /// - Parameter keptBack: The delayed retries and pending dead letters of a quorum queue, which count towards its
+    ///   maximum length.
     package init?(_ rules: QueueRules, ready: Int, keptBack: Int, readyBytes: Int?) {
         var rooms: [(limit: QueueLimit, messages: Double)] = []
         if let maximum = rules.maxLength {
             rooms.append((.messages(maximum), Double(maximum) - Double(ready) - Double(keptBack)))
         }
         if let maximum = rules.maxBytes, let readyBytes, readyBytes > 0 {
-            rooms.append((.bytes(maximum), Double(ready) * (Double(maximum) / Double(readyBytes) - 1)))
+            let roomPerReadyMessage = Double(maximum) / Double(readyBytes) - 1
+            rooms.append((.bytes(maximum), Double(ready) * roomPerReadyMessage))
         }
         guard let nearest = rooms.min(by: { $0.messages < $1.messages }) else { return nil }
         limit = nearest.limit

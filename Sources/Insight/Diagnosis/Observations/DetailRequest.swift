@@ -26,7 +26,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             /// The queue has a problem. If the broker's queues are listed with full statistics, any queue with messages
             /// has at least this rank.
             case troubled
-            /// Its counts are suspicious, but less so than those above.
+            /// It has ready messages and has not been read yet, or it has been read and its consumers may be stuck.
             case doubtful
             /// It has been read before, or only its counters are suspicious.
             case changed
@@ -36,7 +36,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
         let id: QueueID
         let rank: Rank
-        let isFirst: Bool
+        /// Whether the queue has never been requested individually.
+        let isUnread: Bool
 
         /// Whether the diagnosis is incomplete until this queue has been read.
         var isUrgent: Bool { rank < .idle }
@@ -72,6 +73,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// Consumers that have acknowledged a message within this time are working.
     private static let workingTime: Seconds = 20
 
+    /// The requests that are due, in the order in which to send them: the most suspicious queues, then the clients and
+    /// nodes, then the other queues.
     static func all(_ facts: Facts) -> [DetailRequest] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
         let prioritySuspects = suspects.prefix { $0.rank < .doubtful }
@@ -83,14 +86,18 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             + otherSuspects.map { .queue($0.id) }
     }
 
+    /// The requests about channels, vhosts, nodes, connections and users. They are sent only to RabbitMQ.
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
         let pasts = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
         return pasts + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts) + userQuestions(facts)
     }
 
+    /// The queues that should be read individually, in no particular order.
     static func suspects(_ facts: Facts) -> [Suspect] {
         let observed = facts.observed
+        // A screened queue is read for its statistics, and ranking it requires its settings. Any other queue is read
+        // only for the broker's stored samples.
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
@@ -98,7 +105,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let rankedSuspects = observed.queues.records.compactMap { id, record -> Suspect? in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
-            return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
+            return rank.map { Suspect(id: id, rank: $0, isUnread: record.askedAt == nil) }
         }
         return (rankedSuspects + workQueuesOfHeldTasks(facts) + exclusiveQueueToIdentify(facts)).uniqued(on: \.id)
     }
@@ -114,7 +121,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             guard let workQueue = facts.observed.queues[workID], workQueue.askedAt == nil,
                 workQueue.history.span < facts.periods.trend
             else { return nil }
-            return Suspect(id: workID, rank: .troubled, isFirst: true)
+            return Suspect(id: workID, rank: .troubled, isUnread: true)
         }
     }
 
@@ -125,7 +132,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest else {
             return nil
         }
-        // A queue that was declared later has been observed all its life, unless its history was reset since.
+        // The broker's samples add nothing for a queue that was declared after the console started, unless the
+        // console's history of it has been reset since.
         let existedAtStartup = record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
         guard existedAtStartup || hasLostHistory else { return nil }
@@ -150,18 +158,22 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         // The consumers were acknowledging messages until recently, and have stopped.
         let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
         guard latest.total > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
+        // A queue that has been read before is read again only for a reason, and after a pause.
         if let askedAt = record.askedAt {
             let mayHaveChanged = screening.changedAt > askedAt || record.mayChangeUnseen
-            // A stalled queue needs no frequent readings, because its counts show at once when it moves again.
+            // Only a problem queue that may have changed, or is down, is read again soon. A queue that is merely
+            // stalled can wait, because its counts show at once when it moves again.
             let needsRereading = mayHaveChanged || record.isListedAsDown
             let pause = pauseBetweenReadings(isUrgent: isTroubled && needsRereading, facts)
             guard mayHaveChanged || isTroubled || hasStopped, facts.now - askedAt >= pause else { return nil }
         }
         if isHealthyDelayQueue(id, facts), !isTroubled { return nil }
         let isSettling = sinceSettled < facts.scaled(workingTime)
-        if latest.unacked > 0, !isSettling { return record.askedAt == nil ? .holding : .doubtful }
+        // A queue that has never been read ranks higher than one that is only being read again.
+        let isUnread = record.askedAt == nil
+        if latest.unacked > 0, !isSettling { return isUnread ? .holding : .doubtful }
         if isTroubled { return .troubled }
-        if latest.ready > 0 { return record.askedAt == nil ? .doubtful : .changed }
+        if latest.ready > 0 { return isUnread ? .doubtful : .changed }
         // Nothing is ready. If the queue still holds messages and no delivery is missing, it is working normally.
         let isWorkingNormally = latest.total > 0 && unaccountedDeliveries <= 0
         return isWorkingNormally ? nil : .idle
@@ -173,6 +185,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return !queue.deadLetterFate.isLost && queue.reachedLimit == nil && queue.failingSources.isEmpty
     }
 
+    /// The minimum time between two individual readings of a screened queue.
     private static func pauseBetweenReadings(isUrgent: Bool, _ facts: Facts) -> Seconds {
         // If the broker keeps no samples, only frequent readings can build a history.
         let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
@@ -187,7 +200,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             return record.isExclusive && record.askedAt == nil
         }
         guard let id = unreadExclusiveQueues.map(\.id).min() else { return [] }
-        return [Suspect(id: id, rank: .idle, isFirst: true)]
+        return [Suspect(id: id, rank: .idle, isUnread: true)]
     }
 
     /// Requests for the broker's stored samples of suspicious channels. Each channel is requested once, so that a rule
@@ -201,11 +214,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }.sorted().map(DetailRequest.channelPast)
     }
 
-    /// The channels that hold messages and have acknowledged none since they were first listed.
+    /// The channels that hold messages and have acknowledged none since they were first listed. Channels whose past is
+    /// already known are left out.
     private static func stalledChannels(_ facts: Facts) -> [String] {
         facts.observed.channels.compactMap { name, channel in
             let history = channel.history
             guard !channel.hasPast, history.span < facts.periods.long else { return nil }
+            // After a single reading there is no history yet, so the ack rate that the broker reports must decide.
             let looksStalled =
                 if history.span == 0 {
                     (history.last?.unacked ?? 0) > 0 && (channel.info.messageStats?.ack?.rate ?? 0) == 0
@@ -224,6 +239,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
+    /// Requests for the broker's stored samples of the vhosts that have had unroutable messages, once for each vhost.
     private static func vhostRequests(_ facts: Facts) -> [DetailRequest] {
         let vhostsWithLosses = facts.observed.vhosts.values.filter {
             !$0.hasPast && ($0.history.last?.unroutable ?? 0) > 0
@@ -245,8 +261,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// While connections are being opened, each user's connections are read in turn. Users with short-lived ones are
-    /// read more often.
+    /// Requests for each user's connections, to find short-lived ones. There are none unless connections are being
+    /// opened. A user is asked about more often while it opens new connections, or until there are enough readings to
+    /// judge it.
     private static func userQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         let brokerReportsOpenings = (observed.overview?.connectionsCreated?.rate ?? 0) > 0
@@ -256,21 +273,24 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return users.sorted().map { user in
             let request = DetailRequest.userConnections(user.wrappedValue)
             guard let turnover = observed.turnover[user] else { return ClientQuestion(request: request) }
-            let isActive =
-                turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
+            let sinceShortLivedConnection = facts.now - (turnover.visits.last?.seenAt ?? -.infinity)
+            let isActive = turnover.hasNewcomer || sinceShortLivedConnection < facts.patience
             let hasChurnProblem = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
-            let isUndecided = !hasChurnProblem && turnover.looks.count < (isActive ? decisiveLooks : minLooks)
+            let requiredLooks = isActive ? decisiveLooks : minLooks
+            let isUndecided = !hasChurnProblem && turnover.looks.count < requiredLooks
             let pause = isActive || isUndecided ? lookSpacing : facts.periods.recent
             return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)
         }
     }
 
+    /// Repeated requests for the links of each AMQP 1.0 connection. Only the first request for a connection is urgent.
     private static func linkQuestions(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.listsSessions == true else { return [] }
-        return facts.observed.connections.values.filter(\.info.hasSessions).sorted { $0.info.name < $1.info.name }.map {
+        let connections = facts.observed.connections.values.filter(\.info.hasSessions)
+        return connections.sorted { $0.info.name < $1.info.name }.map { connection in
             ClientQuestion(
-                request: .links(connection: $0.info.name), isUrgent: $0.askedAt == nil,
-                dueAt: ($0.askedAt ?? -.infinity) + lookSpacing)
+                request: .links(connection: connection.info.name), isUrgent: connection.askedAt == nil,
+                dueAt: (connection.askedAt ?? -.infinity) + lookSpacing)
         }
     }
 }

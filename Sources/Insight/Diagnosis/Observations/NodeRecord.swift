@@ -55,6 +55,7 @@ struct NodeRecord: Sendable {
         if let level = resources.descriptors?.level { descriptors.append(level, at: now) }
     }
 
+    /// Extends the histories backwards with the samples that the broker has stored.
     mutating func record(_ past: KeptCounters, at now: Seconds) {
         memory.prepend(levels: past.figures["mem_used"] ?? [], at: now)
         freeDisk.prepend(levels: past.figures["disk_free"] ?? [], at: now)
@@ -68,7 +69,7 @@ extension Timeline<Int> {
     fileprivate mutating func prepend(levels: [Int], at now: Seconds) {
         let localRows = rows
         let step = Seconds(KeptCounters.step)
-        // The samples from before the node's start are 0.
+        // The broker reports 0 for the time before the node started, so stop at the first 0.
         let levelsSinceStart = levels.prefix(KeptCounters.span / KeptCounters.step + 1).prefix { $0 > 0 }
         self = Timeline()
         for (index, level) in levelsSinceStart.enumerated().reversed() {

@@ -41,6 +41,7 @@ struct Observations: Sendable {
     private(set) var nodes: [NodeReport] = []
     /// When a node has last left or joined; nil if none is known to have.
     private(set) var nodesChangedAt: Seconds?
+    /// The nodes that have an alarm, for a user who may not list the nodes.
     private(set) var alarmed: [NodeReport] = []
     private(set) var resources: [String: NodeRecord] = [:]
     /// The count of refused logins for each node and protocol.
@@ -74,6 +75,8 @@ struct Observations: Sendable {
     /// The stream publishers that have a name. The broker deduplicates their messages.
     private(set) var streamPublishers: [[String]: (info: StreamPublisher, confirmed: Timeline<Int>)] = [:]
 
+    /// Stores a reading and adds its figures to the histories. If it is a list, also notes when that list was read, and
+    /// clears the list's last failure.
     mutating func record(_ reading: Reading, at now: Seconds) {
         if let source = reading.source {
             readAt[source] = now
@@ -87,10 +90,7 @@ struct Observations: Sendable {
         case .failed(let source, let reason): failures[source] = reason
         case .nodes(let list): record(list, at: now)
         case .resources(let list): record(list, at: now)
-        case .logins(let list):
-            Self.replace(&refusedLogins, by: list, key: { [$0.node, $0.protocol] }, new: { ($0, Timeline()) }) {
-                $0.count.append(Optional($1.count).asCount, at: now)
-            }
+        case .logins(let list): record(refusedLogins: list, at: now)
         case .certificates(let list): certificates = list
         case .nodePast(let name, let past): resources[name]?.record(past, at: now)
         case .writeAheadLog(let name, let log):
@@ -106,7 +106,9 @@ struct Observations: Sendable {
         case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities))
         case .backlogs(let list): backlogs = Dictionary(list.map { ($0.id, $0) }) { first, _ in first }
         case .exchanges(let list): record(list, at: now)
-        case .bindings(let list): record(list.filter { !$0.source.isEmpty }, at: now)
+        case .bindings(let list):
+            // Leave out the default exchange, to which every queue is bound implicitly.
+            record(list.filter { !$0.source.isEmpty }, at: now)
         case .policies(let list):
             if list != policies { queues.record(PolicyIndex(list, on: capabilities)) }
             policies = list
@@ -150,7 +152,9 @@ struct Observations: Sendable {
 
     private mutating func record(_ links: [Link], ofConnection name: String, at now: Seconds) {
         guard var connection = connections[name] else { return }
-        Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
+        Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { history, link in
+            history.append(link, at: now)
+        }
         connection.askedAt = now
         connections[name] = connection
     }
@@ -169,6 +173,12 @@ struct Observations: Sendable {
         case .channelCount(let name): connections[name]?.isCountRefused = true
         case .links(let name): connections[name]?.askedAt = now
         }
+    }
+
+    private mutating func record(refusedLogins list: [RefusedLogins], at now: Seconds) {
+        Self.replace(
+            &refusedLogins, by: list, key: { [$0.node, $0.protocol] }, new: { ($0, Timeline()) },
+            update: { entry, info in entry.count.append(Optional(info.count).asCount, at: now) })
     }
 
     private mutating func record(shovels list: [ShovelInfo], at now: Seconds) {
@@ -233,7 +243,12 @@ struct Observations: Sendable {
         broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
     }
 
-    /// Updates a table to hold exactly the objects in a list. Objects that were already there keep their history.
+    /// Updates a table to hold exactly the objects in a list. Objects that were already there keep their history. If
+    /// several items have the same key, only the first counts.
+    ///
+    /// - Parameters:
+    ///   - new: Creates the entry for an item that is not in the table yet.
+    ///   - update: Applies an item to its entry, whether that entry is new or not.
     private static func replace<Key, Value, Item>(
         _ table: inout [Key: Value], by list: [Item], key: (Item) -> Key, new: (Item) -> Value,
         update: (inout Value, Item) -> Void
@@ -247,10 +262,12 @@ struct Observations: Sendable {
         for key in table.keys.filter({ !listedKeys.contains($0) }) { table[key] = nil }
     }
 
+    /// Stores the states of the nodes, and notes the time if a node has left or come back.
     private mutating func record(_ list: [NodeReport], at now: Seconds) {
         func unavailableNames(_ nodes: [NodeReport]) -> Set<String> { Set(nodes.filter(\.state.isAway).map(\.name)) }
         if unavailableNames(list) != unavailableNames(nodes) { nodesChangedAt = now }
         nodes = list
+        // The separate list of alarms is only a substitute for nodes that are listed without theirs.
         if list.contains(where: { $0.alarms != nil }) { alarmed = [] }
     }
 
@@ -262,8 +279,10 @@ struct Observations: Sendable {
         nodesChangedAt = now - Seconds(milliseconds: uptime)
     }
 
+    /// Stores the bindings, and updates ``lostBindings`` by comparing them with the previous list.
     private mutating func record(_ list: [BindingInfo], at now: Seconds) {
-        // A queue that is declared again may be missing from the lists for a while.
+        // Forget the queues that no longer exist, but not at once: a queue that is being declared again may be missing
+        // from the lists for a while.
         lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Timeline<Int>.maxGap }
         guard list != bindings else { return }
         let boundQueues = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
@@ -283,9 +302,9 @@ struct Observations: Sendable {
     }
 
     private mutating func record(_ list: [VhostInfo], at now: Seconds) {
-        Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) {
-            $0.info = $1
-            if $1.messageStats != nil { $0.history.record(StatsSample($1.messageStats), at: now) }
+        Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) { vhost, info in
+            vhost.info = info
+            if info.messageStats != nil { vhost.history.record(StatsSample(info.messageStats), at: now) }
         }
     }
 
@@ -299,6 +318,8 @@ struct Observations: Sendable {
         }
     }
 
+    /// Adds a sample to each channel's history, and derives the vhosts' statistics and the publishers' states from the
+    /// channels.
     private mutating func record(_ list: [ChannelInfo], at now: Seconds) {
         // Warren's own broker has no statistics for a virtual host, so those of its channels are added up.
         var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
@@ -307,6 +328,8 @@ struct Observations: Sendable {
             var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
+                // At the first reading, the counters hold old traffic and gain nothing. A channel that appears later is
+                // new, so all its traffic is a gain.
                 let previousSample = channel.history.last ?? (isFirstReading ? sample : StatsSample(nil))
                 let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
@@ -322,7 +345,8 @@ struct Observations: Sendable {
         recordPublisherStates(of: list, at: now)
     }
 
-    /// Counts what the channels of each vhost have published since the last reading, if the broker does not do that.
+    /// Keeps running totals for the vhosts that the broker lists without statistics. `gains` is what the channels of
+    /// each vhost have counted since the last reading. RabbitMQ keeps these totals itself.
     private mutating func addToVhostsWithoutStatistics(
         _ gains: [ExactName: (published: Int, dropped: Int, returned: Int)], at now: Seconds
     ) {
@@ -344,14 +368,15 @@ struct Observations: Sendable {
             waits.append(true, at: now)
         }
         let slowedChannels = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
-        Self.replace(&inFlow, by: slowedChannels, key: \.name, new: { _ in Timeline() }) {
-            $0.append($1.state == "flow", at: now)
+        Self.replace(&inFlow, by: slowedChannels, key: \.name, new: { _ in Timeline() }) { history, channel in
+            history.append(channel.state == "flow", at: now)
         }
         let transactions = list.map {
             (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount)
         }
-        Self.replace(&uncommitted, by: transactions.filter { $0.count > 0 }, key: \.name, new: { _ in Timeline() }) {
-            $0.append($1.count, at: now)
+        let openTransactions = transactions.filter { $0.count > 0 }
+        Self.replace(&uncommitted, by: openTransactions, key: \.name, new: { _ in Timeline() }) { sizes, transaction in
+            sizes.append(transaction.count, at: now)
         }
     }
 
@@ -359,6 +384,7 @@ struct Observations: Sendable {
     /// derived from the counters.
     private mutating func record(_ past: KeptCounters, ofChannel name: String, at now: Seconds) {
         guard let latest = channels[name]?.history.last else { return }
+        // Deliveries that are neither settled nor held were rejected. Assume that this happened before the samples.
         let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
         channels[name]?.history.prepend(past, at: now) { $0.unacked = max(0, $0.delivered - $0.settled - rejected) }
         channels[name]?.hasPast = true
@@ -367,6 +393,7 @@ struct Observations: Sendable {
     private mutating func record(_ list: [ConnectionInfo], at now: Seconds) {
         Self.replace(&connections, by: list, key: \.name, new: { Connection(info: $0) }) { connection, info in
             connection.info = info
+            // A recent response for this connection alone may be more up to date than the list.
             let hasNewerCount = now - (connection.countedAt ?? -.infinity) < Self.maxListAge
             if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }

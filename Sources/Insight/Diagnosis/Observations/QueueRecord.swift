@@ -25,7 +25,7 @@ struct QueueRecord: Sendable {
 
     /// Whether the queue was unavailable when its settings were last read.
     private(set) var isListedAsDown = false
-    /// The ready messages below the highest priority that has any (quorum queues of RabbitMQ 4.3).
+    /// The number of ready messages, leaving out the highest priority that has any (quorum queues of RabbitMQ 4.3).
     private(set) var lowerPriorityCounts = Timeline<Int>()
 
     private(set) var history = Timeline<StatsSample>()
@@ -54,7 +54,8 @@ struct QueueRecord: Sendable {
 
     init(at now: Seconds) { firstSeen = now }
 
-    /// The newest figures; nil if it has none.
+    /// The newest figures; nil if there are none. For a screened queue, the message counts come from the list of
+    /// counts, because the queue itself is rarely read.
     var latest: StatsSample? {
         guard let entry = screening?.entry, entry.ready != nil else { return history.last }
         var sample = history.last ?? StatsSample(nil)
@@ -63,7 +64,8 @@ struct QueueRecord: Sendable {
         return sample
     }
 
-    /// Whether its counts and its settings give no rule a reason to look at it.
+    /// Whether this is a screened queue that no rule needs to look at: it is empty, all its deliveries are settled, and
+    /// its state and settings need no attention. ``QueueTable`` keeps no record for such a queue.
     var isQuiet: Bool {
         guard let entry = screening?.entry, (latest?.total ?? 0) == 0, entry.delivered.asCount <= entry.settled.asCount
         else { return false }
@@ -84,12 +86,14 @@ struct QueueRecord: Sendable {
 
     mutating func record(settings queue: QueueInfo) {
         isListedAsDown = !queue.isServing
+        // A response without the effective policy must not replace rules that were derived with it.
         if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue) }
         type = queue.type
         isExclusive = queue.exclusive == true
         isAutoDelete = queue.autoDelete == true
     }
 
+    /// Records the queue's settings, and adds its statistics to the histories.
     private mutating func record(_ queue: QueueInfo, at now: Seconds) {
         record(settings: queue)
         info = queue
@@ -97,14 +101,17 @@ struct QueueRecord: Sendable {
         owner = queue.owner?.name ?? owner
         if let sample = StatsSample(queue) { history.record(sample, at: now) }
         if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
-            let lowerPriorities = countsByPriority.sorted { (Int($0.key) ?? 0) < (Int($1.key) ?? 0) }.dropLast()
-            lowerPriorityCounts.append(lowerPriorities.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
+            let lowestFirst = countsByPriority.sorted { (Int($0.key) ?? 0) < (Int($1.key) ?? 0) }
+            let lowerPriorityCount = lowestFirst.dropLast().reduce(0) { $0 + Optional($1.value).asCount }
+            lowerPriorityCounts.append(lowerPriorityCount, at: now)
         }
+        // If the history has just started over, it no longer includes the broker's stored samples.
         if history.start == now { hasPast = false }
         record(consumerCount: queue.consumers, at: now)
     }
 
-    /// Records the response for this queue alone. `queue` is nil if there was none.
+    /// Records the response to a request for this queue alone. `queue` is nil if there was no response, and `past` is
+    /// nil if it had no stored samples.
     mutating func record(alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
         askedAt = now
         // A screened queue is rarely read, so the broker's samples replace the history and fill the gaps.
@@ -117,6 +124,7 @@ struct QueueRecord: Sendable {
         hasPast = true
     }
 
+    /// Records the queue's row from the list of counts, and notes when the counts and the number of acks last changed.
     mutating func record(_ entry: QueueCounts.Entry, at now: Seconds) {
         var updated = Screening(entry: entry, changedAt: now)
         if let previous = screening {
@@ -138,9 +146,12 @@ struct QueueRecord: Sendable {
             return rules?.limitsLength == true || dropsExpired
         }
         // If the counts omit acknowledgements, consumers that were active earlier may still be keeping up unnoticed.
-        return entry.settled == nil && history.last?.settled != history.value(ago: history.span)?.settled
+        guard entry.settled == nil else { return false }
+        let oldestSample = history.value(ago: history.span)
+        return history.last?.settled != oldestSample?.settled
     }
 
+    /// Records the queue's consumers, and counts those that are new. At the first reading, none counts as new.
     mutating func record(_ listed: [ConsumerInfo], at now: Seconds) {
         func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
         let previousIdentities = consumers.map { Set($0.map(identity)) }

@@ -18,7 +18,8 @@ struct QueueTable: Sendable {
 
     /// All queues except the quiet ones.
     private(set) var records: [QueueID: QueueRecord] = [:]
-    /// Whether there are so many queues that only the suspects among them are read.
+    /// Whether there are so many queues that only their counts and settings are listed. Suspicious queues are then read
+    /// individually.
     private(set) var isScreened = false
     /// The families with several members, by their vhost and the pattern of their names.
     private(set) var families: [ObjectID: Family] = [:]
@@ -28,8 +29,10 @@ struct QueueTable: Sendable {
     // The last lists. They arrive in any order.
     private var counts: [QueueCounts.Entry] = []
     private var countedAt: Seconds = 0
+    /// The position of each queue in `counts`.
     private var places: [QueueID: Place] = [:]
     private var outlines: [QueueOutline] = []
+    /// The index of each queue in `outlines`.
     private var outlinePlaces: [QueueID: Int] = [:]
     /// The effective policy definitions, computed here for the queues whose outlines do not include them.
     private var definitions: [QueueID: [String: JSONValue]] = [:]
@@ -38,6 +41,7 @@ struct QueueTable: Sendable {
     /// All queues, in no order. O(n).
     var ids: [QueueID] { isScreened ? counts.map(\.id) : Array(records.keys) }
 
+    /// The stored record of a queue, or a temporary one for a quiet queue; nil if the queue is not listed.
     subscript(id: QueueID) -> QueueRecord? { records[id] ?? quietRecord(of: id) }
 
     /// The same as `self[id]?.consumerCount`, without making a record.
@@ -47,7 +51,8 @@ struct QueueTable: Sendable {
 
     // MARK: Readings
 
-    /// Records all queues with their statistics.
+    /// Records all queues with their statistics. This ends screening, so its lists are dropped and every queue gets a
+    /// record.
     mutating func record(_ list: [QueueInfo], at now: Seconds) {
         isScreened = false
         counts = []
@@ -67,10 +72,11 @@ struct QueueTable: Sendable {
         finishList(hasSameQueues: hasSameQueues, at: now)
     }
 
-    /// Records the counts of all queues.
+    /// Records the counts of all queues, which starts screening. A quiet queue gets a record once its counts change.
     mutating func record(_ entries: [QueueCounts.Entry], at now: Seconds) {
         let isUnchanged = entries == counts
         let hasSameQueues = isUnchanged || entries.elementsEqual(counts) { $0.id == $1.id }
+        // Do this before `counts` is replaced, so that each new record starts from the previous counts.
         let newcomers = isUnchanged ? [] : keepRecordsOfChangedQueues(in: entries, hasSameQueues: hasSameQueues)
         if !hasSameQueues { updatePlaces(from: entries, at: now) }
         counts = entries
@@ -83,7 +89,10 @@ struct QueueTable: Sendable {
         finishList(hasSameQueues: hasSameQueues, at: now)
     }
 
-    /// Gives a record to each queue whose counts have changed, as it is no longer quiet. Returns the new queues.
+    /// Gives a record to each queue whose counts have changed, as it is no longer quiet.
+    ///
+    /// - Parameter hasSameQueues: Whether `entries` has the same queues in the same order as the previous list.
+    /// - Returns: The queues that were not in the previous list.
     private mutating func keepRecordsOfChangedQueues(in entries: [QueueCounts.Entry], hasSameQueues: Bool) -> [QueueID]
     {
         var newcomers: [QueueID] = []
@@ -116,6 +125,7 @@ struct QueueTable: Sendable {
         applySettings(to: changedIDs, policies)
     }
 
+    /// Applies changed policies to the queues in the last list of settings.
     mutating func record(_ policies: PolicyIndex) {
         applySettings(to: outlines.map(\.id), policies)
     }
@@ -129,6 +139,7 @@ struct QueueTable: Sendable {
                 records.values[index].record(queueConsumers ?? [], at: now)
             }
         }
+        // A queue is not quiet if it has a consumer whose deliveries the broker does not count.
         for id in list.filter({ !$0.isCounted }).compactMap(\.queue) { keepRecord(of: id) }
     }
 
@@ -138,6 +149,8 @@ struct QueueTable: Sendable {
         records[id]?.record(alone: queue, past: past, at: now)
     }
 
+    /// Stores the user and heartbeat of one consumer's connection in each queue's record. `connection` looks up a
+    /// consumer's connection, and returns nil if it is not listed.
     mutating func noteConnections(_ connection: (ConsumerInfo) -> ConnectionInfo?) {
         for index in records.values.indices {
             if let firstConnection = records.values[index].consumers?.compactMap(connection).first {
@@ -150,18 +163,20 @@ struct QueueTable: Sendable {
         for index in records.values.indices { records.values[index].forgetHistory() }
     }
 
+    /// Updates the records of these queues from their listed settings. If a queue is listed without its effective
+    /// policy, that is computed from `policies`.
     private mutating func applySettings(to ids: [QueueID], _ policies: PolicyIndex) {
         for id in ids {
             if let queue = outline(of: id)?.queue, queue.effectivePolicyDefinition == nil {
-                definitions[id] = policies.applied(to: queue).effectivePolicyDefinition.flatMap {
-                    $0.isEmpty ? nil : $0
-                }
+                let definition = policies.applied(to: queue).effectivePolicyDefinition
+                definitions[id] = definition?.isEmpty == false ? definition : nil
             }
             if records[id] != nil, let settings = settings(of: id) { records[id]?.record(settings: settings) }
             keepRecordUnlessQuiet(of: id)
         }
     }
 
+    /// Called after each list of queues or counts, to update the families and record their sizes.
     private mutating func finishList(hasSameQueues: Bool, at now: Seconds) {
         firstListedAt = firstListedAt ?? now
         if !hasSameQueues { regroupFamilies() }
@@ -186,10 +201,13 @@ struct QueueTable: Sendable {
 
     // MARK: Quiet queues
 
+    /// Stores a record for a queue that has none yet, so that it gets a history and the rules look at it.
     private mutating func keepRecord(of id: QueueID) {
         if records[id] == nil { records[id] = quietRecord(of: id) }
     }
 
+    /// Like ``keepRecord(of:)``, but skips a quiet queue. The temporary queue of a conversion always gets a record,
+    /// because even an empty one can show that the conversion is unfinished.
     private mutating func keepRecordUnlessQuiet(of id: QueueID) {
         guard records[id] == nil, let record = quietRecord(of: id) else { return }
         if !record.isQuiet || ConversionNames.isTemporary(id) { records[id] = record }
@@ -199,6 +217,7 @@ struct QueueTable: Sendable {
     private func quietRecord(of id: QueueID) -> QueueRecord? {
         guard let place = places[id] else { return nil }
         var record = newRecord(of: id, firstSeen: place.firstSeen)
+        // The counts of a quiet queue have been the same from its first listing to the latest.
         for time in [place.firstSeen, countedAt] { record.record(counts[place.index], at: time) }
         if let settings = settings(of: id) { record.record(settings: settings) }
         return record
@@ -212,6 +231,7 @@ struct QueueTable: Sendable {
 
     private func outline(of id: QueueID) -> QueueOutline? { outlinePlaces[id].map { outlines[$0] } }
 
+    /// A queue's listed settings with its effective policy filled in; nil if it is not in the list of settings.
     private func settings(of id: QueueID) -> QueueInfo? {
         guard var queue = outline(of: id)?.queue else { return nil }
         queue.effectivePolicyDefinition = queue.effectivePolicyDefinition ?? definitions[id] ?? [:]

@@ -167,7 +167,8 @@ package struct NodeReport: Hashable, Sendable, Codable {
         }
     }
 
-    /// A node with the alarms and partitions that it reports.
+    /// A node with the alarms and partitions that it reports. If it reports nothing about its memory, its alarms are
+    /// unknown and ``alarms`` is nil.
     package init(_ node: NodeInfo, state: NodeState, since: Seconds? = nil) {
         name = node.name
         self.state = state
@@ -194,8 +195,10 @@ package struct Link: Hashable, Sendable, Codable {
 
     /// The links of a connection's sessions.
     package static func all(in sessions: [SessionInfo]) -> [Link] {
-        sessions.flatMap { session in
-            (session.incoming.map { ($0, false) } + session.outgoing.map { ($0, true) }).map { link, isConsumer in
+        sessions.flatMap { session -> [Link] in
+            let publishers = session.incoming.map { (link: $0, isConsumer: false) }
+            let consumers = session.outgoing.map { (link: $0, isConsumer: true) }
+            return (publishers + consumers).map { link, isConsumer in
                 Link(
                     id: [session.number ?? 0, link.handle ?? 0], isConsumer: isConsumer, queue: link.queue,
                     address: link.address, credit: link.credit, deliveryCount: link.deliveryCount.asCount,

@@ -68,12 +68,14 @@ struct StatsSample: Hashable, Sendable {
         setLevels(ready: queue.messagesReady, unacked: queue.messagesUnacknowledged, total: queue.messages)
     }
 
+    /// Sets the message counts. Whatever `total` has beyond the ready and unacknowledged messages is ``keptBack``.
     mutating func setLevels(ready: Int?, unacked: Int?, total: Int?) {
         self.ready = ready.asCount
         self.unacked = unacked.asCount
         keptBack = max(0, total.asCount - self.ready - self.unacked)
     }
 
+    /// Whether one of the main counters, which should only rise, is lower than in an earlier sample.
     fileprivate func hasFallen(from earlier: StatsSample) -> Bool {
         published < earlier.published || delivered < earlier.delivered || settled < earlier.settled
             || unroutable < earlier.unroutable
@@ -106,7 +108,8 @@ extension Timeline<StatsSample> {
         append(sample, at: now)
     }
 
-    /// Puts the broker's own samples before those that were seen here.
+    /// Inserts the broker's stored samples before the locally observed ones. `adjust` can correct each stored sample
+    /// before it is added.
     mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout StatsSample) -> Void = { _ in }) {
         let localRows = rows
         let step = Seconds(KeptCounters.step)
@@ -120,7 +123,11 @@ extension Timeline<StatsSample> {
             // The newest sample is between 0 and one step old.
             let time = now - step * (Seconds(index) + 0.5)
             guard time < cutoff else { break }
-            var sample = StatsSample { name in past.figures[name].flatMap { index < $0.count ? $0[index] : $0.last } }
+            var sample = StatsSample { name in
+                // The values are newest first. If a figure has too few, its oldest value is used.
+                guard let series = past.figures[name] else { return nil }
+                return index < series.count ? series[index] : series.last
+            }
             adjust(&sample)
             record(sample, at: time)
         }

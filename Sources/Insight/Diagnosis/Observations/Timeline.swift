@@ -26,6 +26,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     /// When the last value was first seen.
     var changedAt: Seconds { rows.last?.time ?? 0 }
 
+    /// Records the value seen at `now`. A value older than the end of the timeline is ignored, and after a gap of more
+    /// than ``maxGap`` the timeline starts over.
     mutating func append(_ value: Value, at now: Seconds) {
         guard now >= end || rows.isEmpty else { return }
         if now - end > Self.maxGap { rows = [] }
@@ -52,6 +54,7 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     /// Notes that the last value still holds.
     mutating func extend(to now: Seconds) { if !rows.isEmpty, now > end { rows[rows.count - 1].until = now } }
 
+    /// Transforms each value, and merges neighbouring rows whose results are equal.
     func map<Other>(_ transform: (Value) -> Other) -> Timeline<Other> {
         var other = Timeline<Other>()
         for row in rows {
@@ -78,7 +81,7 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     /// window.
     func valuesByThird(over window: Seconds) -> [[Value]] {
         guard span >= window else { return [] }
-        return [3.0, 2, 1].map { values(from: window * $0 / 3, to: window * ($0 - 1) / 3) }
+        return [3.0, 2, 1].map { thirdsAgo in values(from: window * thirdsAgo / 3, to: window * (thirdsAgo - 1) / 3) }
     }
 
     /// For how long a condition has held without a break; 0 if it does not hold now.
@@ -105,8 +108,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Timeline<Int> {
-    /// A value counts as growing throughout a period if each third of the period contributes more than `totalGrowth /
-    /// growthParts`, which is a tenth of the growth.
+    /// A value counts as growing throughout a period only if each third of the period contributes more than a tenth
+    /// (one in `growthParts`) of the total growth.
     private static let growthParts = 10
     /// The minimum number of changes that make a trend. Fewer may be a single burst.
     static let minChangesForTrend = 3
@@ -116,12 +119,14 @@ extension Timeline<Int> {
     /// How much the value has changed in the last `window` seconds, or since the start if the timeline is shorter.
     func change(over window: Seconds) -> Int { (last ?? 0) - (value(ago: window) ?? 0) }
 
-    /// The difference to another counter at the times of this one's samples.
+    /// This counter minus another, at the times of this counter's samples. The result starts where both have values. If
+    /// `other` is empty, it is this counter unchanged.
     func subtracting(_ other: Self) -> Self {
         var difference = Self()
         for row in rows where row.until >= other.start {
             for time in [Swift.max(row.time, other.start), row.until] {
-                difference.append(row.value - (other.value(ago: other.end - time) ?? 0), at: time)
+                let otherValue = other.value(ago: other.end - time) ?? 0
+                difference.append(row.value - otherValue, at: time)
             }
         }
         return other.rows.isEmpty ? self : difference
@@ -129,16 +134,19 @@ extension Timeline<Int> {
 
     /// The change per second over the last `window` seconds, measured from the last sample before the window.
     func rate(over window: Seconds) -> Double {
-        let seenAt = rows.last { $0.time <= end - window }.map { Swift.min($0.until, end - window) } ?? start
-        return Double(change(over: window)) / Swift.max(1, end - seenAt)
+        let windowStart = end - window
+        let rowAtWindowStart = rows.last { $0.time <= windowStart }
+        let measuredFrom = rowAtWindowStart.map { Swift.min($0.until, windowStart) } ?? start
+        let elapsed = Swift.max(1, end - measuredFrom)
+        return Double(change(over: window)) / elapsed
     }
 
     /// The change in each third of the last `window` seconds, oldest first; nil if the timeline is shorter than the
     /// window.
     func thirds(over window: Seconds) -> [Int]? {
         guard span >= window, window > 0 else { return nil }
-        let marks = [window, window * 2 / 3, window / 3, 0].map { value(ago: $0) ?? 0 }
-        return zip(marks, marks.dropFirst()).map { $1 - $0 }
+        let boundaryValues = [window, window * 2 / 3, window / 3, 0].map { value(ago: $0) ?? 0 }
+        return zip(boundaryValues, boundaryValues.dropFirst()).map { earlier, later in later - earlier }
     }
 
     /// Whether the value has risen in each third of the last `window` seconds. A single jump, such as from a purge or
@@ -150,15 +158,16 @@ extension Timeline<Int> {
     func growth(over window: Seconds) -> Int? {
         guard let changeByThird = thirds(over: window) else { return nil }
         let totalGrowth = change(over: window)
-        guard changeByThird.allSatisfy({ $0 * Self.growthParts > totalGrowth && $0 > 0 }),
+        let growsThroughout = changeByThird.allSatisfy { rise in rise * Self.growthParts > totalGrowth && rise > 0 }
+        guard growsThroughout,
             let peakOfFirstThird = values(from: window, to: window * 2 / 3).max(),
             let troughOfLastThird = values(from: window / 3).min()
         else { return nil }
         return troughOfLastThird > peakOfFirstThird ? totalGrowth : nil
     }
 
-    /// The total growth, if the value has risen several times and each rise was a significant part of it; otherwise
-    /// nil.
+    /// The total growth, if the value has changed several times and each change was a rise of more than a tenth of that
+    /// total; otherwise nil.
     var growthAtEachChange: Int? {
         let steps = zip(rows, rows.dropFirst()).map { $1.value - $0.value }
         let growth = steps.reduce(0, +)
@@ -178,7 +187,8 @@ extension Timeline<Int> {
         return falls
     }
 
-    /// For how long it has been rising without a pause longer than `gap`.
+    /// For how long a counter has been rising: the time since it last stood still for longer than `gap`. A pause that
+    /// is still going on is ignored.
     func risingFor(gap: Seconds) -> Seconds {
         let lastLongPause = rows.dropLast().last { $0.until - $0.time > gap }
         return end - (lastLongPause?.until ?? start)
@@ -195,7 +205,8 @@ extension Timeline<Int> {
 
     /// The time since the value last fell by more than `amount` from one sample to the next.
     func notFallenFor(byMoreThan amount: Int) -> Seconds {
-        let fall = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value - amount }
-        return end - (fall.map { rows[$0].time } ?? start)
+        let lastFallIndex = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value - amount }
+        guard let lastFallIndex else { return span }
+        return end - rows[lastFallIndex].time
     }
 }

@@ -20,18 +20,25 @@ struct Turnover: Sendable {
     private(set) var clientName: String?
     /// The connections seen at the last look. `seenAt` is nil for those that were already open at the first look.
     private var open: [String: (vhost: String?, seenAt: Seconds?)] = [:]
+    /// The names that clients gave to their open connections, by the broker's name of each connection.
     private var names: [String: String] = [:]
 
     var lookedAt: Seconds { looks.last ?? -.infinity }
 
-    /// Whether the last look found a connection that the one before had not.
+    /// Whether the last look found a connection that the previous look had not.
     var hasNewcomer: Bool { open.values.contains { $0.seenAt == lookedAt } }
 
+    /// Records a look at the user's connections. A connection that has closed since the previous look becomes a
+    /// ``Visit`` if it was seen to open and stayed only briefly.
     mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {
         let previouslyOpen = open
+        // At the first look, or after a long gap, it is not known when the connections were opened.
         let isFirstLook = now - lookedAt > Timeline<Int>.maxGap
         let firstSeenAt: Seconds? = isFirstLook ? nil : now
-        open = Dictionary(connections.map { ($0.name, previouslyOpen[$0.name] ?? ($0.vhost, firstSeenAt)) }) { $1 }
+        open = [:]
+        for connection in connections {
+            open[connection.name] = previouslyOpen[connection.name] ?? (connection.vhost, firstSeenAt)
+        }
         for (name, closedConnection) in previouslyOpen where open[name] == nil {
             guard let seenAt = closedConnection.seenAt, lookedAt - seenAt < Self.maxStay else { continue }
             visits.append(Visit(connection: name, vhost: closedConnection.vhost, seenAt: seenAt))
@@ -43,6 +50,8 @@ struct Turnover: Sendable {
         looks = looks.suffix(Self.maxVisits) + [now]
     }
 
+    /// Notes the names that clients gave to connections that were seen to open. If the list still has the connection of
+    /// the last visit, its name becomes ``clientName`` at once.
     mutating func learnNames(_ connections: [ConnectionInfo]) {
         for connection in connections {
             guard let name = connection.client.given else { continue }

@@ -12,10 +12,15 @@ struct FederationDown: ProblemRule {
     let error: String?
 
     static func find(in facts: Facts) -> [Detection] {
-        let downLinks = facts.observed.federationLinks.values.filter { $0.ran.duration { !$0 } >= facts.lag }
-        return Dictionary(grouping: downLinks) { BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost) }.map {
-            upstream, links in
+        let downLinks = facts.observed.federationLinks.values.filter { link in
+            link.ran.duration { isRunning in !isRunning } >= facts.lag
+        }
+        let linksByUpstream = Dictionary(grouping: downLinks) {
+            BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost)
+        }
+        return linksByUpstream.map { upstream, links in
             let sortedLinks = links.map(\.info).sorted { $0.resource < $1.resource }
+            // Keep showing the last known error while no link reports one.
             let earlierCause = facts.problem(kind, of: upstream)?.cause as? Self
             let error = sortedLinks.compactMap(\.error).first ?? earlierCause?.error
             let objects = sortedLinks.map {
@@ -27,7 +32,7 @@ struct FederationDown: ProblemRule {
         }
     }
 
-    /// A link that does not run may just be starting.
+    /// The upstreams with a link that is not running. The link may just be starting, so another reading must decide.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.federationLinks.values.filter { $0.ran.last == false }.map {
             Doubt(subject: BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost), lists: needs)
@@ -35,7 +40,9 @@ struct FederationDown: ProblemRule {
     }
 
     var summary: String {
-        "the federation link of \(resources.listed) is down" + (error.map { ": \($0.prefix { !$0.isNewline })" } ?? "")
+        let headline = "the federation link of \(resources.listed) is down"
+        guard let firstErrorLine = error?.prefix(while: { !$0.isNewline }) else { return headline }
+        return "\(headline): \(firstErrorLine)"
     }
     var size: Double { Double(resources.count) }
     var evidence: [String] { ["Not running: \(resources.count.counting("link")) to this upstream."] }

@@ -12,6 +12,7 @@ struct NodeDown: ProblemRule {
     ]
 
     let node: NodeReport
+    /// The numbers of nodes that are known to serve clients, that are known not to, and in total.
     let serving, away, nodes: Int
     /// Whether the broker is known to keep its definitions in Mnesia, which keeps working without a majority. False for
     /// RabbitMQ 4, which may or may not use Mnesia.
@@ -24,9 +25,9 @@ struct NodeDown: ProblemRule {
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
                 nodes: nodes.count, hasMnesia: hasMnesia)
+            let mayBePlanned = [.draining, .stopped, .starting].contains(node.state)
             var detection = cause.detection(
-                [.draining, .stopped, .starting].contains(node.state) ? .warning : .critical,
-                BrokerObject(.node, node.name),
+                mayBePlanned ? .warning : .critical, BrokerObject(.node, node.name),
                 lasted: node.since.map { facts.now - $0 } ?? 0)
             if node.since != nil { detection.isBeginKnown = node.isSinceExact == true }
             return detection
@@ -50,10 +51,10 @@ struct NodeDown: ProblemRule {
     }
 
     var evidence: [String] {
-        (node.evidence.map { ["It \($0)."] } ?? [])
-            + [
-                "\(serving) of \(nodes.counting("node")) \(serving + away < nodes ? "are known to serve" : "serve") clients."
-            ]
+        let stateEvidence = node.evidence.map { ["It \($0)."] } ?? []
+        let hasUnknownNodes = serving + away < nodes
+        let verb = hasUnknownNodes ? "are known to serve" : "serve"
+        return stateEvidence + ["\(serving) of \(nodes.counting("node")) \(verb) clients."]
     }
 
     var outlook: String? {
@@ -64,14 +65,18 @@ struct NodeDown: ProblemRule {
                 + "The side that restarts loses its messages, even with autoheal."
         }
         if node.state == .degraded { return "Its quorum queues can tolerate one less failure." }
-        if serving * 2 > nodes {
-            return
-                (away > 1
+        let hasMajority = serving * 2 > nodes
+        if hasMajority {
+            let quorumOutlook =
+                away > 1
                 ? "A quorum queue continues only if most of its members are on the other nodes."
-                : "Quorum queues continue with their other members.")
-                + (node.state == .draining ? "" : " Classic queues on this node are unavailable.")
+                : "Quorum queues continue with their other members."
+            if node.state == .draining { return quorumOutlook }
+            return quorumOutlook + " Classic queues on this node are unavailable."
         }
-        return away * 2 >= nodes ? "Without a majority, quorum queues and topology changes are blocked." : nil
+        // Nodes in an unknown state may still make up a majority.
+        let hasLostMajority = away * 2 >= nodes
+        return hasLostMajority ? "Without a majority, quorum queues and topology changes are blocked." : nil
     }
 
     var remedies: [Remedy] {

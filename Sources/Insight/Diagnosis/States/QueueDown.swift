@@ -15,28 +15,28 @@ struct QueueDown: ProblemRule {
         // A request that was delayed can show queues as down after their node has come back.
         let lastNodeReturn =
             facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
-        let mayHaveThawed = mayNodeHaveThawed(facts)
+        let mayHaveResumed = mayNodeHaveResumed(facts)
         return facts.observed.queues.records.values.compactMap { record in
             guard let queue = record.info, !queue.isServing else { return nil }
             let wasReadAfterRecovery = (record.readAt ?? 0) > lastNodeReturn + facts.lag
-            guard !downNodes.isEmpty || wasReadAfterRecovery || facts.isOpen(kind, .queue(queue.id)) else { return nil }
+            let isAlreadyOpen = facts.isOpen(kind, .queue(queue.id))
+            guard !downNodes.isEmpty || wasReadAfterRecovery || isAlreadyOpen else { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             // The state is plausible if at least half of the queue's nodes are known to be down.
             let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count
             // An unexplained "minority" may be left over from a frozen node. Ignore it if a node may just have resumed,
             // or if these are the first readings, because the console may have started just after a freeze.
-            let isFirstImpression = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
-            let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
-            if isDoubtful, mayHaveThawed || isFirstImpression { return nil }
+            let isFirstReading = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
+            let isDoubtful = queue.state == "minority" && !isExplained && !isAlreadyOpen
+            if isDoubtful, mayHaveResumed || isFirstReading { return nil }
+            let downMembers = nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) }
             return Self(state: queue.state ?? "", nodes: nodes)
-                .detection(
-                    .critical, .queue(queue.id), with: nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) },
-                    lasted: 0)
+                .detection(.critical, .queue(queue.id), with: downMembers, lasted: 0)
         }
     }
 
     /// Whether a node may just have resumed after a freeze.
-    private static func mayNodeHaveThawed(_ facts: Facts) -> Bool {
+    private static func mayNodeHaveResumed(_ facts: Facts) -> Bool {
         let states = facts.observed.nodes.map(\.state)
         // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
         // then wrongly reports its queues as being in a minority.

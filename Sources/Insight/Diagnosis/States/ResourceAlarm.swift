@@ -30,7 +30,7 @@ struct ResourceAlarm: ProblemRule {
     }
 
     var summary: String { "\(resources.listed) alarm: all publishers are blocked" }
-    /// A second alarm always counts as worse, so it ends a mute.
+    /// The largest possible size if both alarms are raised, so that a second alarm counts as worse and ends a mute.
     var size: Double { resources.count > 1 ? .greatestFiniteMagnitude : 0 }
 
     var evidence: [String] {

@@ -20,31 +20,32 @@ struct ShovelStopped: ProblemRule {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.info
             // A shovel that cannot connect is started again and again, so all states but "running" count as one.
-            let stoppedFor = record.ran.duration { !$0 }
+            let stoppedFor = record.ran.duration { isRunning in !isRunning }
             guard stoppedFor >= facts.lag, shovel.state != "paused" else { return nil }
             let subject = record.forwarder.object
             let ends = [record.forwarder.source, record.forwarder.destination].compactMap { $0 }
-            let queues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
+            let localQueues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
+            let existingQueues = localQueues.filter { facts.observed.queues[$0] != nil }.map(BrokerObject.queue)
+            // Keep showing the last known reason while the broker reports none.
             let earlierCause = facts.problem(kind, of: subject)?.cause as? Self
             return Self(state: shovel.state, reason: shovel.reason ?? earlierCause?.reason, pending: shovel.pending)
-                .detection(
-                    .warning, subject, with: queues.filter { facts.observed.queues[$0] != nil }.map(BrokerObject.queue),
-                    lasted: stoppedFor)
+                .detection(.warning, subject, with: existingQueues, lasted: stoppedFor)
         }
     }
 
     private var isBlocked: Bool { state == "blocked" }
 
     var summary: String {
+        if isBlocked { return "the shovel is blocked by its destination" }
         // RabbitMQ prints the reason as an Erlang term, so a string includes its quotes.
-        isBlocked
-            ? "the shovel is blocked by its destination"
-            : "the shovel is not running" + (reason.map { ": " + $0.replacing("\"", with: "") } ?? "")
+        let detail = reason.map { ": " + $0.replacing("\"", with: "") } ?? ""
+        return "the shovel is not running" + detail
     }
 
     var evidence: [String] {
-        [state.map { "Its state is \"\($0)\"." } ?? "It is defined, but no node reports it."]
-            + ((pending ?? 0) > 0 ? ["It holds \((pending ?? 0).counting("message")) that it cannot pass on."] : [])
+        let stateSentence = state.map { "Its state is \"\($0)\"." } ?? "It is defined, but no node reports it."
+        guard let pending, pending > 0 else { return [stateSentence] }
+        return [stateSentence, "It holds \(pending.counting("message")) that it cannot pass on."]
     }
 
     var outlook: String? { "Messages wait at its source." }

@@ -1,7 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The temporary queue of a conversion exists, and no process holds the conversion's lock.
+/// The conversion of a queue to a quorum queue was interrupted: its temporary queue exists, but no process holds the
+/// conversion's lock.
 struct UnfinishedConversion: ProblemRule {
     static let kind = Problem.Kind.unfinishedConversion
     static let layer = Layer.state

@@ -57,6 +57,7 @@ struct UnreadMessages: Sendable {
     /// Whether the queue's settings and its backlog show that the messages expire.
     let isExpiry: Bool
 
+    /// Nil unless the counters prove such a loss in a work queue, or in a delay queue whose dead letters are lost.
     init?(_ queue: QueueFacts) {
         let isLosingDelayQueue = queue.role == .delay && queue.deadLetterFate.isLost
         guard queue.reachedLimit == nil, queue.role == .work || isLosingDelayQueue else { return nil }
@@ -70,8 +71,8 @@ struct UnreadMessages: Sendable {
         guard ttl == 0 || hasBacklog || isUnattended, let (rate, period) = queue.unread else { return nil }
         let backlogMatchesTTL = ttl.map { Self.isOldEnough(queue, for: $0, over: period) } ?? false
         isExpiry = isLosingDelayQueue || backlogMatchesTTL
-        // The history that the broker kept before Warren started does not show whether a consumer that the statistics
-        // omit took the messages. So unless expiry explains the loss, Warren must have watched the whole period itself.
+        // The broker's stored samples do not show whether an uncounted consumer took the messages before Warren
+        // started. So unless expiry explains the loss, Warren must have watched the whole period itself.
         guard isExpiry || period <= facts.observedFor else { return nil }
         perSecond = rate
         seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
@@ -106,8 +107,11 @@ struct RejectedMessages: Sendable {
     /// The name of the task framework whose workers reject failed messages after publishing a copy for a retry; nil if
     /// none was recognized.
     let framework: String?
+    /// Whether the consumers seem to discard a few messages on purpose, which is no reason for an alarm.
     let isDeliberate: Bool
 
+    /// Nil unless the counters prove that messages are rejected for good, and neither a dead-letter queue nor a task
+    /// framework keeps them.
     init?(_ queue: QueueFacts) {
         guard queue.latest.discarded > 0, let rate = queue.discardRate, let fate = Self.fate(in: queue) else {
             return nil
@@ -142,9 +146,10 @@ struct RejectedMessages: Sendable {
     }
 
     /// Returns the share of rejected messages for which a task framework has kept no copy, and the framework's name;
-    /// nil if the queue is not polled by a known framework. A worker publishes a copy to its retry exchange or error
-    /// queue before it rejects the original. These are shared within a virtual host, so the result covers all its
-    /// polled queues together.
+    /// nil if the queue is not polled by a known framework.
+    ///
+    /// A worker publishes a copy to its retry exchange or error queue before it rejects the original. All queues of a
+    /// virtual host share that exchange and those error queues, so the result covers its polled queues together.
     private static func copies(of queue: QueueFacts) -> (missingShare: Double, framework: String)? {
         guard queue.isPolled else { return nil }
         let facts = queue.facts
@@ -152,18 +157,19 @@ struct RejectedMessages: Sendable {
             guard let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange) else { continue }
             let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
             let polledQueues = neighbours.filter(\.isPolled)
-            let copies =
-                [exchange.history.map(\.published)] + neighbours.filter { $0.role == .deadLetters }.map(\.published)
+            let errorQueues = neighbours.filter { $0.role == .deadLetters }
+            let copyCounters = [exchange.history.map(\.published)] + errorQueues.map(\.published)
+            // `count` reads a counter, either as its total or as its recent change.
             func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
                 let rejectedCount = polledQueues.reduce(0) { $0 + count($1.history.map(\.discarded)) }
-                let missingCount = copies.reduce(rejectedCount) { $0 - count($1) }
+                let missingCount = copyCounters.reduce(rejectedCount) { $0 - count($1) }
                 // The counters are sampled at different moments, so the latest deliveries may be missing from some.
                 let jitter = polledQueues.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
                 return missingCount > jitter && rejectedCount > 0 ? Double(missingCount) / Double(rejectedCount) : 0
             }
             // Deleting an error queue also deletes its count, so the last few minutes must show the loss too.
             let overallShare = missingShare { $0.last ?? 0 }
-            let canCompare = copies.allSatisfy { $0.span >= facts.periods.long }
+            let canCompare = copyCounters.allSatisfy { $0.span >= facts.periods.long }
             let recentShare = canCompare ? missingShare { $0.change(over: facts.periods.long) } : overallShare
             return (min(overallShare, recentShare), profile.name)
         }

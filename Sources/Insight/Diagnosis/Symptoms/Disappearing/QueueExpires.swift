@@ -27,10 +27,15 @@ struct QueueExpires: ProblemRule {
         }
     }
 
-    /// How many delayed messages the queue holds, and their delay in milliseconds.
+    /// How many delayed messages the queue holds, and their delay in milliseconds. The delay is the TTL of a delay
+    /// queue, or else the minimum retry delay. Nil if that setting is missing.
     private static func delayedMessages(of queue: QueueFacts) -> (count: Int, delay: Int)? {
-        if queue.role == .delay { return queue.rules.messageTTL.map { (queue.latest.ready, $0) } }
-        return queue.rules["delayed-retry-min"]?.integerValue.map { (queue.record.info?.messagesDelayed ?? 0, $0) }
+        if queue.role == .delay {
+            guard let ttl = queue.rules.messageTTL else { return nil }
+            return (count: queue.latest.ready, delay: ttl)
+        }
+        guard let retryDelay = queue.rules["delayed-retry-min"]?.integerValue else { return nil }
+        return (count: queue.record.info?.messagesDelayed ?? 0, delay: retryDelay)
     }
 
     var summary: String {

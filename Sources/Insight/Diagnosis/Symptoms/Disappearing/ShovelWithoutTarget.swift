@@ -16,7 +16,7 @@ struct ShovelWithoutTarget: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.forwarder
-            let runningFor = record.ran.duration { $0 }
+            let runningFor = record.ran.duration { isRunning in isRunning }
             // Give a new shovel more time, because it may have declared its queue after the queues were last read. A
             // shovel that was already running at startup needs less time, because the queues are then read on every
             // refresh.
@@ -31,6 +31,7 @@ struct ShovelWithoutTarget: ProblemRule {
                 record.forwarded.change(over: facts.patience), source?.settled.change(over: facts.patience) ?? 0)
             // An idle shovel loses nothing, so report only one that holds or moves messages.
             guard isStuck || movedCount > 0 else { return nil }
+            // A shovel publishes to a queue through the default exchange.
             let exchange = BrokerObject(
                 .exchange, destination.isQueue ? "" : destination.id.name, in: destination.id.vhost)
             return Self(destination: destination, isStuck: isStuck).detection(

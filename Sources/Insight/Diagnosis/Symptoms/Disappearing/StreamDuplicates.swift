@@ -24,7 +24,8 @@ struct StreamDuplicates: ProblemRule {
             guard let record = facts.observed.queues[publisher.queue], let storedCount = record.latest?.total else {
                 return nil
             }
-            let unchangedFor = stillTime(of: record, facts)
+            let unchangedFor = timeWithoutGrowth(of: record, facts)
+            // If the stream has not grown since this problem was reported, the publisher's whole history is evidence.
             let earlierCause = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
             let isUnchangedSinceReported = earlierCause?.stored == storedCount
             let window = isUnchangedSinceReported ? confirmed.span : min(unchangedFor, confirmed.span)
@@ -46,16 +47,18 @@ struct StreamDuplicates: ProblemRule {
         facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
             let mayGetConfirms = confirmed.unchangedFor < facts.lag
             guard mayGetConfirms, let record = facts.observed.queues[publisher.queue],
-                stillTime(of: record, facts) >= facts.observed.readingSpan(of: .queues)
+                timeWithoutGrowth(of: record, facts) >= facts.observed.readingSpan(of: .queues)
             else { return nil }
             return Doubt(subject: .queue(publisher.queue), lists: needs)
         }
     }
 
     /// For how long a stream has had the same number of messages.
-    private static func stillTime(of stream: QueueRecord, _ facts: Facts) -> Seconds {
-        stream.screening.map { (facts.observed.readAt[.queues] ?? 0) - $0.changedAt }
-            ?? stream.history.map(\.total).unchangedFor
+    private static func timeWithoutGrowth(of stream: QueueRecord, _ facts: Facts) -> Seconds {
+        // A screened stream is rarely read individually, so the list of counts is used instead of its history.
+        guard let screening = stream.screening else { return stream.history.map(\.total).unchangedFor }
+        let listedAt = facts.observed.readAt[.queues] ?? 0
+        return listedAt - screening.changedAt
     }
 
     var clients: [Client] { client.map { [$0] } ?? [] }

@@ -19,7 +19,7 @@ struct Unroutable: ProblemRule {
     /// How large a loss must be to be reported when other messages are dropped on purpose, as a multiple of that
     /// intended drop rate. `ofVhost` applies to the vhost's total, and `ofExchange` to a single exchange. The margin is
     /// needed because rates are sampled at different moments and never add up exactly.
-    private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
+    private static let intendedMargin = (ofVhost: 2.0, ofExchange: 0.1)
 
     /// The exchange types that are used for publish/subscribe, where a message without a subscriber can be normal.
     private static let subscriptionTypes: Set<String> = ["topic", "fanout", "headers"]
@@ -49,21 +49,22 @@ struct Unroutable: ProblemRule {
         let suspects: [Suspect]
 
         /// The part of ``rate`` that is dropped on purpose.
-        var intendedRate: Double { suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing } }
+        var intendedRate: Double { suspects.filter(\.isOptional).reduce(0) { $0 + $1.unroutedRate } }
         /// The suspects whose messages must reach a queue.
         var requiredSuspects: [Suspect] { suspects.filter { !$0.isOptional } }
 
         /// The exchange that loses the most, if that is enough to blame it.
         var worstSuspect: Suspect? {
-            let minMissing = Unroutable.blamedShare * (rate - intendedRate)
-            return requiredSuspects.first { $0.missing >= minMissing }
+            let minUnroutedRate = Unroutable.blamedShare * (rate - intendedRate)
+            return requiredSuspects.first { $0.unroutedRate >= minUnroutedRate }
         }
     }
 
     /// An exchange that receives messages, and how many of them per second it does not route.
     private struct Suspect {
         let exchange: Exchange
-        let missing: Double
+        let unroutedRate: Double
+        /// Whether the exchange may drop messages on purpose.
         let isOptional: Bool
     }
 
@@ -71,6 +72,8 @@ struct Unroutable: ProblemRule {
         facts.observed.vhosts.values.flatMap { detections(in: $0, facts) }
     }
 
+    /// The problems of one vhost. There are none unless its count of unroutable messages rises steadily, and by more
+    /// than is dropped on purpose.
     private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
@@ -101,13 +104,13 @@ struct Unroutable: ProblemRule {
     private static func suspects(among exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> [Suspect] {
         let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
         var suspects = activeExchanges.map {
-            Suspect(exchange: $0, missing: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
+            Suspect(exchange: $0, unroutedRate: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
         }
-        suspects.sort { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
+        suspects.sort { ($0.unroutedRate, $0.exchange.info.id) > ($1.unroutedRate, $1.exchange.info.id) }
         return suspects
     }
 
-    /// Whether the vhost's counter shows more unroutable messages than are dropped on purpose.
+    /// Whether the vhost's counter shows clearly more unroutable messages than are dropped on purpose.
     private static func showsInVhost(_ loss: Loss, exchanges: [Exchange], _ facts: Facts) -> Bool {
         // The vhosts and the exchanges are read at different moments, which distorts their difference less over a
         // longer time. So the excess must also show over the longest available period.
@@ -115,7 +118,7 @@ struct Unroutable: ProblemRule {
         let longestPeriod = min(optionalExchanges.map(\.history.span).min() ?? loss.window, facts.periods.history)
         let exceedsIntended = [loss.window, longestPeriod].allSatisfy { period in
             let intendedRate = optionalExchanges.reduce(0) { $0 + $1.unrouted.rate(over: period) }
-            return loss.counter.rate(over: period) > besideIntended.ofVhost * intendedRate
+            return loss.counter.rate(over: period) > intendedMargin.ofVhost * intendedRate
         }
         let hasUnintendedLoss = exceedsIntended && !loss.requiredSuspects.isEmpty
         let mayBeUnintended = loss.intendedRate == 0 || hasUnintendedLoss
@@ -125,7 +128,7 @@ struct Unroutable: ProblemRule {
     /// Whether the worst exchange's own counters show a loss that is not intended.
     private static func showsInExchange(_ loss: Loss, _ facts: Facts) -> Bool {
         guard let suspect = loss.worstSuspect else { return false }
-        let exceedsSamplingError = suspect.missing > besideIntended.ofExchange * loss.intendedRate
+        let exceedsSamplingError = suspect.unroutedRate > intendedMargin.ofExchange * loss.intendedRate
         let hasEnoughHistory = suspect.exchange.history.span >= facts.periods.recent
         return losesSteadily(suspect, facts) && exceedsSamplingError && hasEnoughHistory
     }
@@ -140,15 +143,22 @@ struct Unroutable: ProblemRule {
                 || losesSteadily(suspect, facts)
         }
         guard leakingSuspects.count <= 1 else {
+            // A channel's counters do not say which exchange it publishes to, so no clients can be named.
             return leakingSuspects.map {
-                detection(of: loss, at: $0.exchange.info, perSecond: $0.missing, namesClients: false, facts)
+                detection(of: loss, at: $0.exchange.info, perSecond: $0.unroutedRate, namesClients: false, facts)
             }
         }
-        let culprit = leakingSuspects.first ?? (requiredSuspects.count == 1 ? requiredSuspects[0] : nil)
-        let perSecond = max(loss.rate - loss.intendedRate, culprit?.missing ?? 0)
+        // If no exchange shows the loss in its own counters, but only one can be at fault, that one is blamed.
+        let onlyCandidate = requiredSuspects.count == 1 ? requiredSuspects[0] : nil
+        let culprit = leakingSuspects.first ?? onlyCandidate
+        let perSecond = max(loss.rate - loss.intendedRate, culprit?.unroutedRate ?? 0)
         return [detection(of: loss, at: culprit?.exchange.info, perSecond: perSecond, namesClients: true, facts)]
     }
 
+    /// Describes the loss at one exchange, or in the whole vhost if `exchange` is nil. It is critical if the messages
+    /// are neither returned to their publisher nor likely to be dropped on purpose.
+    ///
+    /// - Parameter namesClients: Whether to blame the clients whose channels have had unroutable messages.
     private static func detection(
         of loss: Loss, at exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool, _ facts: Facts
     ) -> Detection {
@@ -156,11 +166,13 @@ struct Unroutable: ProblemRule {
         let window = loss.window
         let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
         let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
+        // The default exchange is implicitly bound to every queue.
+        let hasBindings = exchange.map { $0.name.isEmpty || bindings?.isEmpty == false }
         let cause = Self(
             perSecond: perSecond, period: window,
             isReturned: loss.vhost.history.map(\.dropped).change(over: window) == 0,
             clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
-            hasBindings: exchange.map { $0.name.isEmpty || bindings?.isEmpty == false },
+            hasBindings: hasBindings,
             mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
         let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
@@ -199,10 +211,12 @@ struct Unroutable: ProblemRule {
         return vhostsWithLosses.map { Doubt(subject: BrokerObject(.vhost, $0.info.name), lists: [.exchanges]) }
     }
 
+    /// Whether the exchange's own counters show that it keeps receiving more messages than it routes.
     private static func losesSteadily(_ suspect: Suspect, _ facts: Facts) -> Bool {
         facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
     }
 
+    /// Whether the exchanges have been read only once, so that their rates are not known yet.
     private static func awaitsExchanges(_ facts: Facts) -> Bool {
         facts.has(.exchanges) && facts.observed.readingSpan(of: .exchanges) == 0
     }
@@ -219,9 +233,10 @@ struct Unroutable: ProblemRule {
 
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
-        return "\(isReturned ? "returns" : "drops") \(perSecond.perSecond)\(from) as unroutable: "
-            + (hasBindings == false ? "it has no binding" : "no binding matches") + " (\(period.asAverage))"
-            + (mayBeIntended ? "; this may be intended" : "")
+        let verb = isReturned ? "returns" : "drops"
+        let reason = hasBindings == false ? "it has no binding" : "no binding matches"
+        let caveat = mayBeIntended ? "; this may be intended" : ""
+        return "\(verb) \(perSecond.perSecond)\(from) as unroutable: \(reason) (\(period.asAverage))\(caveat)"
     }
 
     var evidence: [String] {
@@ -233,9 +248,10 @@ struct Unroutable: ProblemRule {
     }
 
     var remedies: [Remedy] {
+        // Warren can offer to bind a queue only if it knows the exchange.
+        let isExchangeKnown = hasBindings != nil
         let bind = Remedy(
-            hasBindings == nil ? nil : .bind, "Bind a queue for their routing key, or correct the key in the publisher."
-        )
+            isExchangeKnown ? .bind : nil, "Bind a queue for their routing key, or correct the key in the publisher.")
         let addAlternateExchange = Remedy(
             "Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
         return [bind, addAlternateExchange]

@@ -20,6 +20,7 @@ struct LimitReached: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         let observed = facts.observed
         let connections = observed.connections.values.map(\.info)
+        // How many queues, channels or connections count against a limit. `owner` gives a connection's vhost or user.
         func usage(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
             if limit.name == LimitInfo.queues {
                 return observed.queues.ids.count { $0.vhost.exact == limit.owner.exact }
@@ -29,12 +30,10 @@ struct LimitReached: ProblemRule {
                 ? ownedConnections.reduce(0) { $0 + $1.channels.asCount } : ownedConnections.count
         }
         // Ignore limits of 0, which an operator sets on purpose to block a vhost or a user.
-        let vhostLimits = observed.limits.vhosts.filter { $0.value > 0 && usage($0, of: \.vhost) >= $0.value }.map {
-            ($0, BrokerObject(.vhost, $0.owner))
-        }
-        let userLimits = observed.limits.users.filter { $0.value > 0 && usage($0, of: \.user) >= $0.value }.map {
-            ($0, BrokerObject(.user, $0.owner))
-        }
+        let reachedVhostLimits = observed.limits.vhosts.filter { $0.value > 0 && usage($0, of: \.vhost) >= $0.value }
+        let reachedUserLimits = observed.limits.users.filter { $0.value > 0 && usage($0, of: \.user) >= $0.value }
+        let vhostLimits = reachedVhostLimits.map { limit in (limit, BrokerObject(.vhost, limit.owner)) }
+        let userLimits = reachedUserLimits.map { limit in (limit, BrokerObject(.user, limit.owner)) }
         let fullConnections = connections.filter { connection in
             let channelLimit = connection.channelMax ?? 0
             return channelLimit >= minChannelLimit && (connection.channels ?? 0) >= channelLimit

@@ -21,6 +21,7 @@ struct Unconfirmed: ProblemRule {
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
                 return nil
             }
+            // For how long the channel has had unconfirmed publishes without getting any confirm.
             let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
             // Ignore a publisher that goes on publishing. It gets no confirms because its messages are refused, and it
             // is not waiting.

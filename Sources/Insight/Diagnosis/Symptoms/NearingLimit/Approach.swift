@@ -9,7 +9,7 @@ struct Approach: Sendable {
     /// not scale with ``Facts/patience``, which describes how slow consumers may be.
     private static let periods: [Seconds] = [120, 540, 3_000]
     /// A trend is extrapolated for at most this many times the period in which it was observed.
-    private static let reach = 5.0
+    private static let maxExtrapolation = 5.0
     /// The lowest values in the three thirds of a period are compared. Each of the two rises between them must be at
     /// least this share of the total rise, so that a single jump does not count as a trend.
     private static let minStepShare = 0.25
@@ -26,6 +26,8 @@ struct Approach: Sendable {
     /// The period that shows the rise.
     private let period: Seconds?
 
+    /// Nil unless the level has reached its limit, has stayed close to it, or rises fast enough to reach it soon.
+    ///
     /// - Parameters:
     ///   - levels: What is used, over time.
     ///   - closeFrom: The level that is a problem even if it does not rise.
@@ -37,17 +39,26 @@ struct Approach: Sendable {
         grown = level - (levels.rows.map(\.value).min() ?? level)
         let closeFor = levels.duration { $0 >= closeFrom }
         let isClose = level >= closeFrom && closeFor >= min(Self.minCloseTime, levels.span)
-        let trend = Self.periods.lazy.compactMap { period -> (rate: Double, period: Seconds)? in
-            let continuesEarlierTrend = period == earlier?.period && levels.change(over: period / 3) > 0
-            let rate = Self.rate(of: levels, over: period) ?? (continuesEarlierTrend ? levels.rate(over: period) : 0)
-            guard rate > 0 else { return nil }
-            let secondsToLimit = Double(room) / rate
-            return secondsToLimit <= Self.reach * period ? (rate, period) : nil
-        }.first
+        let trend = Self.trend(of: levels, room: room, earlierPeriod: earlier?.period)
         guard trend != nil || isClose || room <= 0 else { return nil }
         perSecond = room > 0 ? trend?.rate : nil
         period = trend?.period
         lasted = max(closeFor, trend?.period ?? 0)
+    }
+
+    /// The shortest period whose rise will soon use up the `room` below the limit, with that rise per second; nil if
+    /// there is none. `earlierPeriod` is the period that showed the trend at the previous evaluation.
+    private static func trend(of levels: Timeline<Int>, room: Int, earlierPeriod: Seconds?) -> (
+        rate: Double, period: Seconds
+    )? {
+        for period in periods {
+            let continuesEarlierTrend = period == earlierPeriod && levels.change(over: period / 3) > 0
+            let rate = Self.rate(of: levels, over: period) ?? (continuesEarlierTrend ? levels.rate(over: period) : 0)
+            guard rate > 0 else { continue }
+            let secondsToLimit = Double(room) / rate
+            if secondsToLimit <= maxExtrapolation * period { return (rate, period) }
+        }
+        return nil
     }
 
     /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been

@@ -26,7 +26,8 @@ struct CertificateExpires: ProblemRule {
     var summary: String {
         guard let first = certificates.first else { return "a certificate expires" }
         let file = first.file.split(separator: "/").last.map { " in \($0)" } ?? ""
-        return "a certificate\(file)\(first.port.map { " for port \($0)" } ?? "") \(expiry(of: first))"
+        let port = first.port.map { " for port \($0)" } ?? ""
+        return "a certificate\(file)\(port) \(expiry(of: first))"
     }
 
     var evidence: [String] { certificates.map { "A certificate in \($0.file) \(expiry(of: $0))." }.distinctNames }

@@ -23,15 +23,14 @@ struct ChannelLeak: ProblemRule {
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
             let client = Client(connection.info)
+            // A leak that has been reported stays open until the count falls, even if it has stopped rising steadily.
             let isStillLeaking = facts.isOpen(kind, client.object) && counts.change(over: facts.periods.trend) >= 0
             let ongoingRate = isStillLeaking ? counts.rate(over: facts.periods.trend) : nil
             guard let rate = facts.leakRate(of: counts) ?? ongoingRate else { return nil }
             guard !usesItsChannels(connection, facts) else { return nil }
-            return Self(
-                client: client, channels: count, perSecond: rate,
-                limit: connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
-            )
-            .detection(
+            // A `channel_max` of 0 means that there is no limit.
+            let limit = connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
+            return Self(client: client, channels: count, perSecond: rate, limit: limit).detection(
                 .warning, client.object, with: client.user.map { facts.limitedUser($0) } ?? [],
                 lasted: counts.notFallenFor, chart: (.channels, counts))
         }
@@ -49,7 +48,8 @@ struct ChannelLeak: ProblemRule {
         }
         return largestFirst.prefix(maxConnectionsInDoubt).filter { connection in
             let counts = connection.channels
-            let hasStopped = counts.unchangedFor >= facts.lag || counts.notFallenFor < counts.span
+            let hasFallen = counts.notFallenFor < counts.span
+            let hasStopped = counts.unchangedFor >= facts.lag || hasFallen
             let hasShownTrend = counts.rows.count > Timeline<Int>.minChangesForTrend && counts.span >= facts.lag
             return !hasStopped && !hasShownTrend && !connection.isCountRefused
         }
@@ -95,18 +95,18 @@ extension Facts {
     /// count is so large that it must have been growing at this rate for much longer.
     func leakRate(of counts: Timeline<Int>) -> Double? {
         let shortWindows = counts.span >= lag && counts.span < patience ? [counts.span] : []
-        return (shortWindows + periods.all.dropFirst()).lazy.compactMap { window in
+        let windows = shortWindows + periods.all.dropFirst()
+        for window in windows {
             // In a short window, one late reading can leave a third of the window without a change. So also accept a
             // count that has risen with each change.
-            let steadyGrowth = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
-            guard let growth = steadyGrowth, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else {
-                return nil
-            }
+            let steadyGrowth = counts.growth(over: window) ?? (window < patience ? counts.growthAtEachChange : nil)
+            let isStillRising = counts.unchangedFor < window / 3
+            guard let growth = steadyGrowth, growth >= Self.minLeaked, isStillRising else { continue }
             // At this rate, reaching the current count takes `count * window / growth` seconds.
-            let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
-            guard window >= self.periods.trend || hasGrownForLong else { return nil }
-            return counts.rate(over: window)
-        }.first
+            let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * periods.trend
+            if window >= periods.trend || hasGrownForLong { return counts.rate(over: window) }
+        }
+        return nil
     }
 
     /// Returns the user, to be listed among a problem's related objects, if it has reached a limit; otherwise an empty

@@ -26,17 +26,20 @@ struct ConnectionLeak: ProblemRule {
         let idleConnections = facts.observed.connections.values.map(\.info).filter {
             $0.protocol?.hasSuffix("0-9-1") != false && !busyConnections.contains($0.name)
         }
+        // Connections that agree in all of these are taken to come from one application.
         let groups = Dictionary(grouping: idleConnections) {
             [$0.vhost, $0.user, $0.peerHost, $0.client.given.map { NamePattern($0)?.text ?? $0 }]
         }
+        // Without the list of channels, every connection would look idle.
         let largeGroups = groups.values.filter { $0.count >= minConnections && facts.has(.channels) }
         return largeGroups.compactMap { detection(of: $0, facts) }
     }
 
-    /// Checks a group of idle connections that have the same vhost, user, host and pattern of client name.
+    /// Reports a group of idle connections from one application as a leak, if they were opened one after the other or
+    /// the leak is already an open problem; otherwise nil.
     private static func detection(of group: [ConnectionInfo], _ facts: Facts) -> Detection? {
         let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
-        let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
+        let ages = group.compactMap(\.connectedAt).map { listedAt - Seconds(milliseconds: $0) }.sorted()
         guard let newestConnection = group.max(by: { ($0.connectedAt ?? 0) < ($1.connectedAt ?? 0) }),
             let oldestAge = ages.last
         else { return nil }
@@ -58,13 +61,11 @@ struct ConnectionLeak: ProblemRule {
 
     /// Names a group after its clients' name or name pattern, or else after their user and host.
     private static func subject(of group: [ConnectionInfo], newest newestConnection: ConnectionInfo) -> BrokerObject {
-        let names = Set(group.map(\.client.given))
-        let name =
-            names.count == 1
-            ? newestConnection.client.given : newestConnection.client.given.flatMap { NamePattern($0)?.text }
-        return BrokerObject(
-            .connection, name ?? "\(newestConnection.user ?? "")@\(newestConnection.peerHost ?? "")",
-            in: newestConnection.vhost ?? "")
+        let haveSameName = Set(group.map(\.client.given)).count == 1
+        let newestName = newestConnection.client.given
+        let sharedName = haveSameName ? newestName : newestName.flatMap { NamePattern($0)?.text }
+        let userAndHost = "\(newestConnection.user ?? "")@\(newestConnection.peerHost ?? "")"
+        return BrokerObject(.connection, sharedName ?? userAndHost, in: newestConnection.vhost ?? "")
     }
 
     /// The shortest trend period throughout which new connections were opened; nil if there is none. `ages` holds the
@@ -72,10 +73,12 @@ struct ConnectionLeak: ProblemRule {
     private static func leakWindow(ages: [Seconds], oldestAge: Seconds, _ facts: Facts) -> Seconds? {
         // A leak opens connections in each third of a window, whereas a pool opens them all at once.
         facts.periods.forTrends.first { window in
+            let newestAge = ages[0]
+            // The thirds are numbered from 0, going back in time from the newest connection.
             let hasOneInEachThird = (0..<3).allSatisfy { third in
-                ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
+                ages.contains { age in Int(max(0, age - newestAge) * 3 / window) == third }
             }
-            let isStillOpening = ages[0] < window / 3 + facts.lag
+            let isStillOpening = newestAge < window / 3 + facts.lag
             return hasOneInEachThird && isStillOpening && oldestAge >= window
         }
     }

@@ -36,6 +36,7 @@ struct ConsumerTimeout: ProblemRule {
         }
     }
 
+    /// Nil unless a consumer has held a message for most of its timeout, or the broker has already taken it back.
     init?(_ queue: QueueFacts) {
         guard queue.latest.total > 0, queue.isCounted else { return nil }
         let stall = queue.stalls.first
@@ -47,11 +48,13 @@ struct ConsumerTimeout: ProblemRule {
         let redelivered = queue.history.map(\.redelivered)
         let wasRedelivered =
             secondsWithoutAck >= Self.observedShare.ofWait * timeout && redelivered.change(over: secondsWithoutAck) > 0
-        let hadLongPause = redelivered.rows.contains {
-            $0.until - $0.time >= Self.observedShare.ofPause * timeout && $0.until > redelivered.end - secondsWithoutAck
+        let lastAckAt = redelivered.end - secondsWithoutAck
+        let hadLongPause = redelivered.rows.contains { pause in
+            pause.until - pause.time >= Self.observedShare.ofPause * timeout && pause.until > lastAckAt
         }
         let unheldSamples = queue.history.values(from: secondsWithoutAck).count { $0.unacked == 0 }
-        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(secondsWithoutAck / timeout + 1)
+        let timeoutsBegun = Int(secondsWithoutAck / timeout + 1)
+        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * timeoutsBegun
         // A message that was held almost without a break, and redelivered after about one timeout, was taken back by
         // the broker. A consumer that requeues or crashes would cause quicker redeliveries.
         hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld

@@ -96,14 +96,15 @@ struct DiskLow: ProblemRule {
             }
         }
         let maxTotalBytes = maxSizes.reduce(0, +)
-        return Double(approach.grown) <= maxTotalBytes && maxTotalBytes < Double(approach.grown + approach.room)
+        let streamsExplainGrowth = Double(approach.grown) <= maxTotalBytes
+        return streamsExplainGrowth && maxTotalBytes < Double(approach.grown + approach.room)
     }
 
     var clients: [Client] { use.clients }
 
     var summary: String {
-        let place = approach.room > 0 ? "\(Figures.bytes(approach.room)) above" : "below"
-        return "free disk space is \(place) its limit\(approach.forecast): \(use.clause)"
+        let position = approach.room > 0 ? "\(Figures.bytes(approach.room)) above" : "below"
+        return "free disk space is \(position) its limit\(approach.forecast): \(use.clause)"
     }
 
     var evidence: [String] {
@@ -130,7 +131,7 @@ struct DescriptorsLow: ProblemRule {
 
     let gauge: NodeResources.Gauge
     let approach: Approach
-    /// The user with the most connections to the node, if these take at least half of the descriptors.
+    /// The user whose connections to the node take more than half of the descriptors in use; nil if there is none.
     let user: (name: String, connections: Int)?
 
     static func find(in facts: Facts) -> [Detection] {

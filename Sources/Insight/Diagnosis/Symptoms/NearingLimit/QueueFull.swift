@@ -16,9 +16,11 @@ struct QueueFull: ProblemRule {
     let refuses: Bool
     let fate: DeadLetterFate
     let head: QueueHead
-    /// Nil if deliveries are not counted.
+    /// The deliveries per second; nil if deliveries are not counted.
     let outPerSecond: Double?
 
+    /// Finds the queues at their limit that are overflowing or have stayed full. Buffers are meant to be full, so they
+    /// are skipped.
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
@@ -39,15 +41,19 @@ struct QueueFull: ProblemRule {
 
     /// The messages per second that a full queue loses or refuses; nil if no counter shows any.
     private static func overflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
+        // `unread` counts the messages that were published, but were neither delivered nor are still in the queue.
         let unread = queue.history.map(\.unread)
         // Also look for a single burst of overflow, which would not show as a steady rate.
-        let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
-            $0 <= queue.countersCompleteFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
+        let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first { window in
+            window <= queue.countersCompleteFor && unread.change(over: window) > queue.unreadSlack(over: window)
         }
-        let burstRate = burstWindow.flatMap {
-            queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil
+        // An overflow cannot remove more messages than were published, whereas a purge can.
+        var burstRate: Double?
+        if let burstWindow, queue.published.change(over: burstWindow) >= unread.change(over: burstWindow) {
+            burstRate = unread.rate(over: burstWindow)
         }
-        // The queue's own counters do not include the dead letters that arrive.
+        // The queue's own counters do not include the dead letters that arrive, so add up what its sources lose. If its
+        // length stays the same meanwhile, that many must be overflowing.
         let deadLetterRate =
             queue.role == .deadLetters
             ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
@@ -59,6 +65,8 @@ struct QueueFull: ProblemRule {
     /// latest value, or a token.
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
+    /// Critical if the overflow loses messages, a warning if they are dead-lettered or their publishers can notice the
+    /// refusal, and `info` if the limit looks intended or nothing overflows.
     private func severity(of queue: QueueFacts) -> Problem.Severity {
         // A queue with a length limit of 0 dead-letters every message that it cannot deliver at once, which is
         // intended.
@@ -67,11 +75,11 @@ struct QueueFull: ProblemRule {
         guard perSecond != nil else {
             // No counter shows an overflow. That is reassuring only if the counters include all clients, and they omit
             // MQTT and AMQP 1.0 clients.
-            let hasOtherClients = queue.facts.observed.connections.values.contains { connection in
+            let hasUncountedClients = queue.facts.observed.connections.values.contains { connection in
                 guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
                 return connection.info.isMQTT || connection.info.hasSessions
             }
-            let mayHaveUncountedPublishers = hasOtherClients && queue.role == .work && queue.latest.published == 0
+            let mayHaveUncountedPublishers = hasUncountedClients && queue.role == .work && queue.latest.published == 0
             return mayHaveUncountedPublishers || !queue.isCounted ? .warning : .info
         }
         guard refuses else { return fate.isLost ? .critical : .warning }

@@ -27,7 +27,8 @@ struct QueueLeak: ProblemRule {
         }
     }
 
-    /// Checks one group of similarly named queues.
+    /// Returns a detection if a group of similarly named queues is a leak: either the group keeps growing and most of
+    /// its queues are unused, or many queues with random names have already been abandoned.
     private static func detection(of family: QueueTable.Family, id familyID: QueueID, _ facts: Facts) -> Detection? {
         let counts = family.sizes
         guard let count = counts.last, count >= minQueues else { return nil }
@@ -37,7 +38,9 @@ struct QueueLeak: ProblemRule {
         // Rule out most groups from their consumer counts alone, before examining each queue.
         let mayBeAbandoned =
             isRandom && family.members.count { (facts.observed.queues.consumerCount(of: $0) ?? 0) == 0 } >= minAbandoned
-        guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
+        let isGrowing = rate != nil || facts.isOpen(kind, subject)
+        guard isGrowing || mayBeAbandoned else { return nil }
+
         let members = family.members.compactMap(facts.queue)
         let consumedQueues = members.filter(\.hasConsumers)
         let owners = consumersByConnection(of: consumedQueues, in: familyID.vhost, facts)
@@ -47,39 +50,40 @@ struct QueueLeak: ProblemRule {
         let abandonedCount = members.count {
             !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
         }
-        let isGrowing = rate != nil || facts.isOpen(kind, subject)
         let isMostlyAbandoned = abandonedCount * 2 >= count
         // One queue per client is normal, but a few connections that consume many randomly named queues have leaked
         // them.
         let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
         let isUnused = isMostlyAbandoned || hasFewOwners
-        let isPiling = isGrowing && isUnused
+        let isPilingUp = isGrowing && isUnused
         let hasPiledUp = isRandom && abandonedCount >= minAbandoned
-        guard isPiling || hasPiledUp else { return nil }
-        let vhost = BrokerObject(.vhost, familyID.vhost)
-        return Self(
+        guard isPilingUp || hasPiledUp else { return nil }
+
+        var involved = [BrokerObject(.vhost, familyID.vhost)]
+        if let user = owner?.user { involved.append(BrokerObject(.user, user)) }
+        involved += members.map(\.object)
+        let cause = Self(
             pattern: familyID.name, queues: count, perSecond: rate ?? 0, withConsumers: consumedQueues.count,
-            client: owner
-        )
-        .detection(
-            .warning, subject,
-            with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
-            lasted: counts.notFallenFor, chart: (.queues, counts))
+            client: owner)
+        return cause.detection(.warning, subject, with: involved, lasted: counts.notFallenFor, chart: (.queues, counts))
     }
 
     private static func consumersByConnection(of consumedQueues: [QueueFacts], in vhost: String, _ facts: Facts)
         -> [String: [Client]]
     {
-        Dictionary(
-            grouping: consumedQueues.flatMap { $0.record.consumers ?? [] }.compactMap {
-                facts.client(of: $0.channelDetails, in: vhost)
-            },
-            by: \.connection)
+        let consumers = consumedQueues.flatMap { $0.record.consumers ?? [] }
+        let clients = consumers.compactMap { facts.client(of: $0.channelDetails, in: vhost) }
+        return Dictionary(grouping: clients, by: \.connection)
     }
 
+    /// The client that owns the first exclusive queue whose connection is known; nil if there is no such queue.
     private static func exclusiveOwner(among queues: [QueueFacts], _ facts: Facts) -> Client? {
-        let connections = queues.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }
-        return connections.first.map { Client($0.info) }
+        for queue in queues {
+            if let owner = queue.record.owner, let connection = facts.observed.connections[owner] {
+                return Client(connection.info)
+            }
+        }
+        return nil
     }
 
     /// The large groups of similarly named queues that have only grown so far. After a single reading, any group with
@@ -87,8 +91,10 @@ struct QueueLeak: ProblemRule {
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.queues.families.compactMap { familyID, family in
             let counts = family.sizes
-            guard (counts.last ?? 0) >= minQueues, counts.notFallenFor >= counts.span, counts.unchangedFor < facts.lag
-            else { return nil }
+            guard (counts.last ?? 0) >= minQueues else { return nil }
+            let hasNeverShrunk = counts.notFallenFor >= counts.span
+            let hasJustChanged = counts.unchangedFor < facts.lag
+            guard hasNeverShrunk, hasJustChanged else { return nil }
             guard counts.rows.count > 1 || family.hasRandomNames else { return nil }
             return Doubt(subject: .queue(familyID), lists: needs)
         }
@@ -103,9 +109,9 @@ struct QueueLeak: ProblemRule {
     }
 
     var evidence: [String] {
-        [
-            "Their names are generated, and \(withConsumers == 0 ? "none" : withConsumers.grouped) of them \(withConsumers > 1 ? "have" : "has") a consumer."
-        ]
+        let howMany = withConsumers == 0 ? "none" : withConsumers.grouped
+        let verb = withConsumers > 1 ? "have" : "has"
+        return ["Their names are generated, and \(howMany) of them \(verb) a consumer."]
             + (client == nil ? ["The broker does not report which client declared them."] : [])
     }
 

@@ -19,6 +19,7 @@ struct ClientIDClash: ProblemRule {
 
     let clientIDs: [String]
 
+    /// Returns one detection for each user and vhost, which lists all of that user's devices that keep reconnecting.
     static func find(in facts: Facts) -> [Detection] {
         let clashingDevices = facts.observed.devices.values.filter { info, connectedAt in
             isClashing(info, connectedAt: connectedAt, facts)
@@ -33,16 +34,18 @@ struct ClientIDClash: ProblemRule {
     }
 
     /// Whether a device keeps reconnecting, or is already reported and has reconnected lately.
+    ///
+    /// - Parameter connectedAt: When each of the device's connections was opened, in milliseconds since 1970.
     private static func isClashing(_ info: ConnectionInfo, connectedAt: Timeline<Int>, _ facts: Facts) -> Bool {
         let reportedObjects = facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects ?? []
-        let isOpen = reportedObjects.contains(Client(info).object)
+        let isReported = reportedObjects.contains(Client(info).object)
         let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
-        guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
+        guard sinceLastConnection < (isReported ? facts.periods.trend : facts.patience) else { return false }
         // The readings miss many connections, but some of those that they catch follow each other closely.
         let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
         let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
         let keepsReconnecting = times.count >= minConnections && quickReconnections >= minQuickConnections
-        return isOpen || keepsReconnecting
+        return isReported || keepsReconnecting
     }
 
     /// The MQTT clients that need more readings before this rule can decide, because they connected shortly before the
@@ -51,11 +54,10 @@ struct ClientIDClash: ProblemRule {
         let isFirstLook = facts.observed.readingSpan(of: .connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in
             guard isFirstLook || connectedAt.rows.count > 1, let lastConnectedAt = connectedAt.last else { return nil }
-            let age =
-                facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now)
-                - Seconds(milliseconds: lastConnectedAt)
+            let wallClockAtReading = facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now)
+            let ageAtReading = wallClockAtReading - Seconds(milliseconds: lastConnectedAt)
             let user = BrokerObject(.user, info.user ?? "")
-            guard age < facts.periods.recent, !facts.isOpen(kind, user) else { return nil }
+            guard ageAtReading < facts.periods.recent, !facts.isOpen(kind, user) else { return nil }
             return Doubt(subject: Client(info).object, lists: needs)
         }
     }
@@ -63,7 +65,8 @@ struct ClientIDClash: ProblemRule {
     var size: Double { Double(clientIDs.count) }
 
     var summary: String {
-        "\(clientIDs.listed) \(clientIDs.count == 1 ? "keeps" : "keep") reconnecting: two MQTT clients may share a client ID"
+        let verb = clientIDs.count == 1 ? "keeps" : "keep"
+        return "\(clientIDs.listed) \(verb) reconnecting: two MQTT clients may share a client ID"
     }
 
     var evidence: [String] {

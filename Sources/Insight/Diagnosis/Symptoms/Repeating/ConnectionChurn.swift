@@ -28,6 +28,8 @@ struct ConnectionChurn: ProblemRule {
     /// The publish rate of the short-lived connections; nil if it cannot be determined.
     let publishesPerSecond: Double?
 
+    /// Blames the users whose short-lived connections were seen. If the broker also counts many new connections that
+    /// those users do not explain, it blames the vhost that they publish to, or failing that the whole broker.
     static func find(in facts: Facts) -> [Detection] {
         let connectionsCreated = facts.observed.connectionsCreated
         let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
@@ -53,7 +55,9 @@ struct ConnectionChurn: ProblemRule {
         ]
     }
 
-    /// The vhosts whose publishes mostly come from no listed channel, with the rate of those publishes.
+    /// The vhosts in which a client may be opening a connection for each message: most publishes come from no listed
+    /// channel, and there are enough of them to explain half of the new connections. `rate` in the result is the number
+    /// of those publishes per second.
     private static func vhostsWithUnlistedPublishers(connectionRate rate: Double, _ facts: Facts) -> [(
         name: String, rate: Double
     )] {
@@ -69,7 +73,8 @@ struct ConnectionChurn: ProblemRule {
         }
     }
 
-    /// The users whose short-lived connections were caught in enough of the recent readings.
+    /// The users whose short-lived connections were caught in enough of the recent readings ("looks"). A visit is a
+    /// connection that was seen to open and to close again soon afterwards.
     private static func detectionsByUser(brokerRate: Double?, _ facts: Facts) -> [Detection] {
         facts.observed.turnover.compactMap { user, turnover in
             let subject = BrokerObject(.user, user.wrappedValue)
@@ -99,6 +104,7 @@ struct ConnectionChurn: ProblemRule {
         else {
             return nil
         }
+        // A small difference may be sampling error. It counts as 0, unless the listed channels could mask a real one.
         if unlistedRate > listedRate / 2 + publishNoise { return unlistedRate }
         return listedRate < maskingRate ? 0 : nil
     }
@@ -112,6 +118,7 @@ struct ConnectionChurn: ProblemRule {
             let vhostPublishes = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
         let channelRates = facts.channels(in: vhost).map { channel in
+            // A channel that is too new to have a history is counted with the rate that the broker reports for it.
             channel.history.span >= facts.lag
                 ? channel.history.map(\.published).rate(over: window) : channel.info.messageStats?.publish?.rate ?? 0
         }

@@ -46,8 +46,11 @@ struct Retries: Sendable {
     let successesPerSecond: Double
     /// Whether a framework counts the attempts, and gives up in the end.
     let isBounded: Bool
+    /// For how long attempts have kept failing.
     let seconds: Seconds
 
+    /// Describes the first retry loop of the queue in which messages keep failing; nil if there is none. `wasRetrying`
+    /// says whether the previous evaluation found one, which lowers the thresholds.
     init?(_ queue: QueueFacts, wasRetrying: Bool) {
         guard queue.hasConsumers, queue.isCounted else { return nil }
         let retries = Self.loops(of: queue).lazy.compactMap { Self($0, of: queue, wasRetrying: wasRetrying) }.first
@@ -55,6 +58,8 @@ struct Retries: Sendable {
         self = retries
     }
 
+    /// The ways in which the queue's failed messages return to it: through the delayed retries of a quorum queue, or
+    /// else through delay queues and a framework's scheduling queues.
     private static func loops(of queue: QueueFacts) -> [Loop] {
         if queue.delaysRetries, queue.latest.keptBack > 0 {
             let delay = queue.rules["delayed-retry-max"]?.integerValue ?? queue.rules["delayed-retry-min"]?.integerValue
@@ -67,11 +72,14 @@ struct Retries: Sendable {
         return delayQueueLoops(of: queue) + schedulingLoops(of: queue)
     }
 
+    /// The loops through delay queues, in which failed messages wait until they expire and are dead-lettered back to
+    /// `queue`.
     private static func delayQueueLoops(of queue: QueueFacts) -> [Loop] {
         let facts = queue.facts
-        // A consumer may reject into a delay queue, or publish there itself and acknowledge the original.
         let delayQueues = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
         return delayQueues.compactMap { retry -> Loop? in
+            // A consumer may reject into a delay queue, or publish there itself and acknowledge the original. In the
+            // second case only the name identifies a retry queue, and those acks do not count as finished messages.
             let isRejected = queue.deadLetterTargets.contains { $0.id == retry.id }
             guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
             return Loop(
@@ -82,12 +90,14 @@ struct Retries: Sendable {
         }
     }
 
+    /// The loops through a framework's scheduling queues, from which a worker takes each retry and holds it until it is
+    /// due.
     private static func schedulingLoops(of queue: QueueFacts) -> [Loop] {
         let facts = queue.facts
-        // A worker that holds the retries itself publishes each one again when it is due.
         let schedulingQueues = FrameworkProfile.schedulingQueues(of: queue.id.name).compactMap {
             facts.queue(QueueID(vhost: queue.id.vhost, name: $0))
         }
+        // A retry is acknowledged in one queue and published to the other, so it is neither new nor finished.
         return schedulingQueues.filter { $0.latest.total > 0 }.map { retry in
             Loop(
                 retryQueue: retry, waiting: retry.total, failures: retry.published,
@@ -95,6 +105,8 @@ struct Retries: Sendable {
         }
     }
 
+    /// Nil unless the messages in this loop keep failing. If a framework limits the attempts, nearly every task must
+    /// fail. Otherwise the waiting messages must pile up, or the same ones must keep circling.
     private init?(_ loop: Loop, of queue: QueueFacts, wasRetrying: Bool) {
         let period = max(queue.facts.periods.trend, Self.rounds * loop.delay)
         let failureCount = loop.failures.change(over: period)
@@ -141,11 +153,13 @@ struct Retries: Sendable {
         return failsAlways && failsRepeatedly && newTasksExplainGrowth
     }
 
+    /// Whether new messages arrived in the last third of the period not much faster than in the first.
     private static func hasSteadyTraffic(_ loop: Loop, over period: Seconds) -> Bool {
         let traffic = loop.fresh.thirds(over: period) ?? []
         return Double(traffic.last ?? 0) <= Self.maxTrafficRise * Double(traffic.first ?? 0)
     }
 
+    /// Whether the number of waiting messages has grown by more than chance explains. `count` is its recent peak.
     private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {
         let randomVariation = Double(count).squareRoot()
         if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * randomVariation) { return true }
@@ -153,7 +167,7 @@ struct Retries: Sendable {
         // its peaks instead.
         let peaks = waiting.valuesByThird(over: period).map { $0.max() ?? 0 }
         let minPeakRise = max(minGrowth.ofPeaks, randomVariation / 2)
-        return (peaks.last ?? 0) >= minPeak
-            && zip(peaks, peaks.dropFirst()).allSatisfy { Double($1 - $0) >= minPeakRise }
+        guard (peaks.last ?? 0) >= minPeak else { return false }
+        return zip(peaks, peaks.dropFirst()).allSatisfy { earlier, later in Double(later - earlier) >= minPeakRise }
     }
 }

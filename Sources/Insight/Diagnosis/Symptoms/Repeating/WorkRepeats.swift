@@ -43,9 +43,8 @@ struct Redeliveries: Sendable {
     /// open, and from `noted` a possible loop is shown as `info`. Messages that fail once and then succeed cause fewer
     /// redeliveries than acks.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// The minimum share of samples in which the queue must be at its lowest length to indicate a slow loop. A few
-    /// looping messages keep that length above 0, whereas a healthy queue that is so often nearly empty would sometimes
-    /// be completely empty.
+    /// A slow loop is suspected if the queue is at its lowest length, but not empty, in at least this share of the
+    /// samples. A healthy queue that is so often nearly empty would sometimes be completely empty.
     private static let floorShare = 0.5
     /// The minimum number of redeliveries per ack for a slow loop.
     private static let slowLoopPerAck = 0.15
@@ -57,8 +56,11 @@ struct Redeliveries: Sendable {
     let acksPerSecond: Double
     /// The time over which both rates are averaged.
     let period: Seconds
+    /// For how long the redeliveries have continued.
     let seconds: Seconds
 
+    /// Nil unless redeliveries are steady, more than a few consumer restarts would cause, and frequent compared with
+    /// the acks. `wasLoop` says whether the previous evaluation found a loop, which lowers the thresholds.
     init?(_ queue: QueueFacts, wasLoop: Bool) {
         guard queue.latest.redelivered > 0, !queue.delaysRetries else { return nil }
         let redelivered = queue.history.map(\.redelivered)
@@ -77,6 +79,7 @@ struct Redeliveries: Sendable {
         guard isLoop || perSecond >= Self.perAck.noted * acksPerSecond else { return nil }
     }
 
+    /// Whether a few messages keep being redelivered while the consumers finish all the others.
     private static func isSlowLoop(in queue: QueueFacts, _ redelivered: Timeline<Int>, wasLoop: Bool) -> Bool {
         let period = queue.facts.periods.trend
         let lengths = queue.history.values(from: period).map(\.total)

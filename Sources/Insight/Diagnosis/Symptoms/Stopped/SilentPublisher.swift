@@ -20,10 +20,12 @@ struct SilentPublisher: ProblemRule {
             let queue = silence.queue
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
             var clients = silence.stoppedChannels.compactMap(facts.client)
+            // If no stopped channel is found now, keep the clients that were blamed earlier and are still connected.
             if clients.isEmpty, let earlierCause {
                 clients = earlierCause.clients.filter { facts.observed.connections[$0.connection] != nil }
             }
             let wasReportedWithoutClient = earlierCause?.clients.isEmpty == true
+            // Without a connected publisher this may be a job that has finished, so it needs other grounds.
             guard !clients.isEmpty || silence.wasConstant || wasReportedWithoutClient else { return nil }
             let cause = Self(
                 usualPerSecond: earlierCause?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
@@ -71,6 +73,8 @@ struct Silence {
     private let flowEnded: Seconds
     private let messages: Int
 
+    /// The silences of all queues. Queues that are already reported as silent are checked too, because ``Facts/queues``
+    /// omits an empty queue whose history shows no change.
     static func all(_ facts: Facts) -> [Silence] {
         guard facts.hasCounters else { return [] }
         let reportedQueues = facts.troubledObjects.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
@@ -78,6 +82,8 @@ struct Silence {
         return queues.compactMap(Silence.init).uniqued(on: \.queue.id)
     }
 
+    /// Nil unless a work queue had a steady flow of messages, and has since received none for much longer than it
+    /// usually pauses.
     private init?(_ queue: QueueFacts) {
         let facts = queue.facts
         let published = queue.published
@@ -130,6 +136,7 @@ struct Silence {
         return idleChannels.count <= Self.maxChannelsInDoubt ? idleChannels.map(\.info.name) : []
     }
 
+    /// The channels in the queue's vhost that have published enough messages to be the source of the flow.
     private var possiblePublishers: [Observations.Tracked<ChannelInfo>] {
         queue.facts.channels(in: queue.id.vhost).filter {
             ($0.history.last?.published ?? 0) >= min(messages, Self.minMessages)

@@ -17,6 +17,8 @@ struct BacklogGrowth: Sendable {
     /// The average deliveries per second over ``period``; nil if deliveries are not counted.
     let outPerSecond: Double?
 
+    /// Nil unless the backlog keeps growing although consumers are at work. If the previous evaluation found growth
+    /// (`wasGrowing`), it is enough that the backlog is still getting larger, or that the queue is full.
     init?(_ queue: QueueFacts, wasGrowing: Bool) {
         guard queue.latest.ready >= Self.minGrowth, queue.role == .work else { return nil }
         let facts = queue.facts
@@ -36,21 +38,25 @@ struct BacklogGrowth: Sendable {
         outPerSecond =
             queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: period) : queue.linkRate(over: period)
         // Consumers that take nothing at all are covered by `Standstill` and `Holder`.
-        let isTaking = outPerSecond.map { $0 > 0 && queue.isTaking(within: facts.periods.trend) }
-        guard isTaking ?? queue.hasConsumers else { return nil }
+        if let outPerSecond {
+            guard outPerSecond > 0, queue.mayHaveDelivered(within: facts.periods.trend) else { return nil }
+        } else {
+            guard queue.hasConsumers else { return nil }
+        }
         // A consumer that has only just connected has had no time to work off the backlog.
         let minConnectedTime = outPerSecond == nil ? period : facts.comparableTime
         guard keepsGrowing || queue.consumedFor >= minConnectedTime else { return nil }
     }
 
-    /// The shortest period that shows the growth; nil if none does.
+    /// The period over which the backlog has grown steadily; nil if it has not. The period must be clearly longer than
+    /// any earlier backlog lasted, and no longer than `backlogged`, the age of the current one.
     private static func period(of queue: QueueFacts, backlogged: Seconds) -> Seconds? {
         let facts = queue.facts
         let earlierBacklogs = queue.ready.map { $0 > 0 }.rows.dropLast().filter(\.value)
         let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
         let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
-        let wait = isNearOverflow ? facts.patience : facts.scaled(minTime)
-        let minPeriod = max(wait, Habit.burstMargin * longestEarlier)
+        let minGrowthTime = isNearOverflow ? facts.patience : facts.scaled(minTime)
+        let minPeriod = max(minGrowthTime, Habit.burstMargin * longestEarlier)
         return [minPeriod, facts.periods.history].first { period in
             guard period >= minPeriod, period <= backlogged else { return false }
             return (queue.ready.growth(over: period) ?? 0) >= minGrowth
@@ -73,6 +79,8 @@ struct UnackedSurplus: Sendable {
     /// The time over which the number of unacked messages has grown.
     let period: Seconds
 
+    /// Nil unless the unacked messages keep growing while acks continue. If the previous evaluation found that
+    /// (`wasGrowing`), the growth need no longer be steady.
     init?(_ queue: QueueFacts, wasGrowing: Bool) {
         guard queue.latest.unacked >= Self.minGrowth, !queue.consumers.isEmpty, !queue.holdsScheduledTasks,
             queue.isCounted
@@ -98,7 +106,10 @@ struct UnackedSurplus: Sendable {
 }
 
 extension QueueFacts {
-    fileprivate func isTaking(within seconds: Seconds) -> Bool { !isCounted || delivered.change(over: seconds) > 0 }
+    /// False only if the broker's counters prove that nothing was delivered in the last `seconds`.
+    fileprivate func mayHaveDelivered(within seconds: Seconds) -> Bool {
+        !isCounted || delivered.change(over: seconds) > 0
+    }
 
     /// The deliveries per second to its consumers, if these are all AMQP 1.0 links.
     fileprivate func linkRate(over window: Seconds) -> Double? {

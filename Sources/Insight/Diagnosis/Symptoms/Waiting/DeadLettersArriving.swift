@@ -37,14 +37,15 @@ struct DeadLettersArriving: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] { facts.queues.compactMap(detection) }
 
+    /// Returns a detection if the queue holds dead letters and is filling steadily, or has just received a burst. It is
+    /// a warning only if many arrive and they are an unusual share of their source's traffic.
     static func detection(_ queue: QueueFacts) -> Detection? {
         let facts = queue.facts
         guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
-        guard let (_, window) = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 }),
-            window >= facts.periods.recent
-        else {
-            return burst(into: queue)
-        }
+        // The slack is the largest rise that is still ignored.
+        let steadyRise = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 })
+        guard let window = steadyRise?.window, window >= facts.periods.recent else { return burst(into: queue) }
+        // Average the rate only over the time for which the queue has been filling.
         let span = max(window, facts.periods.trend)
         let fillingFor = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
         let rate = queue.total.rate(over: fillingFor)
@@ -54,6 +55,7 @@ struct DeadLettersArriving: ProblemRule {
         let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
         let divisor = wasAlarm ? hysteresis : 1
         let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
+        // A share that is not known is assumed to be the worst case, 100%.
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
         let isUnusualShare = share >= everydayShare / Double(divisor)
         return cause.detection(
@@ -82,6 +84,7 @@ struct DeadLettersArriving: ProblemRule {
     /// The source queues whose counters show that they lose messages. If there are none, the origin is assumed to be
     /// the only source queue, or is guessed from the error queue's name.
     private static func origins(of queue: QueueFacts, rate: Double, over window: Seconds) -> [Origin] {
+        /// The fraction of the source's traffic that `rate` amounts to; nil if no traffic was counted.
         func share(_ rate: Double, of source: QueueFacts) -> Double? {
             let traffic = max(
                 source.published.rate(over: window), source.history.map(\.firstDeliveries).rate(over: window))
@@ -126,10 +129,13 @@ struct DeadLettersArriving: ProblemRule {
             case .overflowed: "the overflow of"
             case nil: origins.isEmpty ? "failed messages" : "failed messages from"
             }
-        let share = origins.first?.share.flatMap { $0 == 0 ? nil : " (\(Figures.percent($0))% of its messages)" } ?? ""
         let growth = recentGrowth > 0 ? " (\(recentGrowth.asGrowth)/min)" : ""
-        return "grows\(growth) due to \(from)"
-            + (origins.isEmpty ? "" : " \(origins.map(\.queue).listed)\(origins.count == 1 ? share : "")")
+        var text = "grows\(growth) due to \(from)"
+        if !origins.isEmpty { text += " \(origins.map(\.queue).listed)" }
+        if origins.count == 1, let share = origins[0].share, share != 0 {
+            text += " (\(Figures.percent(share))% of its messages)"
+        }
+        return text
     }
 
     var evidence: [String] {

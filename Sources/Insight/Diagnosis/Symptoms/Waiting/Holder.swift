@@ -21,16 +21,18 @@ struct Holder: Sendable {
 
     /// The consumers of a queue that have held messages for too long. AMQP 0-9-1 consumers come first, ordered by
     /// longest stall.
+    ///
+    /// - Parameter earlier: The holders that the previous evaluation found. They stay holders at a lower threshold.
     static func all(of queue: QueueFacts, earlier: [Holder]) -> [Holder] {
         let facts = queue.facts
-        let knownClients = earlier.compactMap(\.client)
+        let earlierClients = earlier.compactMap(\.client)
         let longStalls = queue.stalls.filter { stall in
-            let isKnown = knownClients.contains { $0 == stall.consumer.client }
+            let wasHolder = earlierClients.contains { $0 == stall.consumer.client }
             // A worker may hold scheduled tasks for any length of time, so count only the time during which other
             // messages were waiting.
             let seconds =
                 queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
-            return seconds >= (isKnown ? facts.patience : limit(of: stall, queue))
+            return seconds >= (wasHolder ? facts.patience : limit(of: stall, queue))
         }
         let longUncountedStalls = queue.uncountedStalls.filter {
             $0.seconds >= max(facts.scaled(linkPatience), Habit.jobMargin * queue.usualUncountedHold)
@@ -61,8 +63,9 @@ struct Holder: Sendable {
         return limit
     }
 
-    /// The time allowed for jobs that take longer than the broker keeps samples. Their length is estimated from the
-    /// connection's age. Nil for any other consumer.
+    /// The time allowed for a consumer that works on one job at a time, and last finished one before the channel's
+    /// history begins. The history cannot show how long such jobs take, so that is estimated from the connection's age.
+    /// Nil for any other consumer.
     private static func limitFromConnectionAge(of stall: QueueFacts.Stall, _ facts: Facts) -> Seconds? {
         guard stall.held == 1, let channel = stall.consumer.channel, let finishedJobs = channel.last?.settled,
             finishedJobs > 0
@@ -88,6 +91,8 @@ struct Hoard: Sendable {
     let acksPerSecond: Double
     let seconds: Seconds
 
+    /// Nil unless one consumer holds nearly all of the queue's messages and works through them slowly. `wasHoarding`
+    /// says whether the previous evaluation found a hoard.
     init?(_ queue: QueueFacts, wasHoarding: Bool) {
         let facts = queue.facts
         guard let suspect = Self.suspect(in: queue), let channel = suspect.consumer.channel, channel.span >= facts.lag
@@ -97,14 +102,15 @@ struct Hoard: Sendable {
         seconds = suspect.seconds
         acksPerSecond = channel.map(\.settled).rate(over: facts.patience)
 
+        // A consumer that acknowledges nothing is stuck, which `Holder` reports.
         guard acksPerSecond > 0 else { return nil }
         // A hoard that is already known need not pass the remaining checks again.
         guard !wasHoarding else { return }
         // The consumer's prefetch is not checked, because a large limit has the same effect as no limit. A backlog that
         // the consumer will finish soon is not worth an alarm.
         let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
-        let hasHeldThem = channel.duration { $0.unacked * 2 >= suspect.held } >= min(channel.span, facts.patience)
-        guard takesLong, hasHeldThem else { return nil }
+        let heldAtLeastHalfFor = channel.duration { $0.unacked * 2 >= suspect.held }
+        guard takesLong, heldAtLeastHalfFor >= min(channel.span, facts.patience) else { return nil }
     }
 
     /// The names of the channels whose consumers hold most of a backlog. Their histories must be fetched to learn how
@@ -113,7 +119,8 @@ struct Hoard: Sendable {
         facts.queues.compactMap { suspect(in: $0)?.consumer.info.channelDetails?.name }
     }
 
-    /// The consumer that holds nearly all messages of a queue, and for how long the queue has had that many.
+    /// The consumer that holds nearly all messages of a queue while none are ready for the others; nil if there is
+    /// none. `seconds` is for how long the queue has had at least ``minHeld`` unacked messages.
     private static func suspect(in queue: QueueFacts) -> (consumer: QueueFacts.Consumer, held: Int, seconds: Seconds)? {
         guard queue.latest.unacked >= minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
             !queue.holdsScheduledTasks, let busiest = queue.busiestConsumer
@@ -135,7 +142,8 @@ extension QueueFacts {
         consumers.max { ($0.channel?.last?.unacked ?? 0) < ($1.channel?.last?.unacked ?? 0) }
     }
 
-    /// Whether its consumers keep taking new jobs at once and have not finished any yet, so that their pace is unknown.
+    /// Whether its consumers are still on their first jobs, so that their pace is unknown: they have received a message
+    /// recently and hold all that there are, but have never acknowledged one.
     var isOnFirstJobs: Bool {
         latest.settled == 0 && latest.ready == 0 && latest.unacked > 0 && delivered.unchangedFor < facts.periods.trend
     }

@@ -9,12 +9,13 @@ struct OldDeadLetters: ProblemRule {
     let count: Int
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.queues.filter {
-            $0.latest.ready > 0 && $0.role == .deadLetters && DeadLettersArriving.detection($0) == nil
+        let quietQueues = facts.queues.filter { queue in
+            queue.latest.ready > 0 && queue.role == .deadLetters && DeadLettersArriving.detection(queue) == nil
         }
-        .map {
-            Self(count: $0.latest.ready).detection(
-                .info, $0.object, lasted: $0.ready.duration { $0 > 0 }, chart: (.ready, $0.ready))
+        return quietQueues.map { queue in
+            let nonEmptyFor = queue.ready.duration { $0 > 0 }
+            return Self(count: queue.latest.ready).detection(
+                .info, queue.object, lasted: nonEmptyFor, chart: (.ready, queue.ready))
         }
     }
 

@@ -53,7 +53,8 @@ struct OpenTransaction: ProblemRule {
         }
     }
 
-    /// For how long nothing was committed. RabbitMQ counts publishes and acknowledgements when they are committed.
+    /// For how long the channel has neither committed nor rolled back. Either makes the `uncommitted` count fall. A
+    /// commit also moves the channel's counters, because RabbitMQ counts publishes and acks when they are committed.
     private static func openTime(_ uncommitted: Timeline<Int>, of channel: Observations.Tracked<ChannelInfo>) -> Seconds
     {
         min(uncommitted.notFallenFor, channel.history.map { $0.published + $0.settled }.unchangedFor)

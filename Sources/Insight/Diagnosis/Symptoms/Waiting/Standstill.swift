@@ -16,6 +16,8 @@ struct Standstill: Sendable {
     private let redeliveredBefore: Int
     private let observedAt: Seconds
 
+    /// Nil unless the queue has been idle for too long, or the standstill that the previous evaluation found
+    /// (`earlier`) continues.
     init?(_ queue: QueueFacts, earlier: Standstill?) {
         guard queue.role == .work, queue.record.consumerCount != nil else { return nil }
         let facts = queue.facts
@@ -37,6 +39,7 @@ struct Standstill: Sendable {
         guard isNewStandstill || isOngoing else { return nil }
 
         seconds = max(idleFor, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
+        // Whether messages have kept arriving during the standstill, not counting its first moments.
         let isFed = queue.history.map { $0.published + $0.ready }.change(over: idleFor - facts.periods.recent) > 0
         let isMeantToMove = queue.hasConsumers || queue.wasConsumed || queue.mayBeDelayQueue
         isAlarm = isMeantToMove || isFed || earlier?.isAlarm == true
@@ -44,7 +47,8 @@ struct Standstill: Sendable {
         observedAt = facts.now
     }
 
-    /// For how long the queue may make no progress before that is a standstill.
+    /// For how long the queue may make no progress before that is a standstill. A client that polls with `basic.get` is
+    /// allowed longer while its schedule is unknown or it is working on a message.
     private static func allowedPause(of queue: QueueFacts, usualPause: Seconds) -> Seconds {
         let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
         // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
@@ -58,7 +62,8 @@ struct Standstill: Sendable {
     /// How often messages were delivered again during the standstill.
     func redeliveries(in queue: QueueFacts) -> Int { queue.latest.redelivered - redeliveredBefore }
 
-    /// For how long messages have been ready without any progress, and how long such a pause usually is.
+    /// For how long messages have been ready without any progress, and how long such a pause usually is. Each sign of
+    /// progress limits the idle time, so the result is the shortest of several times.
     private static func idleTime(of queue: QueueFacts, progress: Timeline<Int>) -> (seconds: Seconds, usual: Seconds) {
         let readyFor = queue.ready.duration { $0 > 0 }
         if let links = queue.facts.consumingLinks[queue.id], links.count >= (queue.record.consumerCount ?? 0) {
@@ -74,17 +79,19 @@ struct Standstill: Sendable {
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
-        // A consumer that stays only for seconds is never listed. But if there are redeliveries, the counters include
-        // that consumer, so they can be trusted.
+        // The counters prove a standstill only for as long as they have included every consumer. Recent redeliveries
+        // show that they include even a consumer that stays too briefly to be listed.
         let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
         let countersValidFor = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
-        return (min(readyFor, progress.unchangedFor, sinceDrained, countersValidFor), progress.usualPause { $0 > 0 })
+        let idleFor = min(readyFor, progress.unchangedFor, sinceDrained, countersValidFor)
+        return (seconds: idleFor, usual: progress.usualPause { $0 > 0 })
     }
 
     /// Whether a known standstill continues. Browsing the queue does not end it, because that finishes no message.
     private static func isOngoing(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
         let patience = queue.facts.patience
         guard queue.hasConsumers else { return queue.latest.ready > 0 && queue.settled.change(over: patience) == 0 }
+        // With consumers, the counters prove a lack of progress only if they include all of them.
         let hasUncountedConsumer = queue.record.consumers?.contains { !$0.isCounted } == true
         return !hasUncountedConsumer && queue.facts.hasCounters && progress.change(over: patience) == 0
     }
@@ -101,12 +108,15 @@ struct DelayStandstill: Sendable {
     /// How long messages used to wait; nil if none was seen to leave.
     let usualSeconds: Seconds?
 
+    /// Nil unless no message has left the delay queue for much longer than messages used to wait in it. `earlier` is
+    /// what the previous evaluation found.
     init?(_ queue: QueueFacts, earlier: DelayStandstill?) {
         let facts = queue.facts
         guard queue.latest.ready > 1, queue.role == .delay, queue.rules.messageTTL == nil, facts.hasCounters else {
             return nil
         }
-        // The publishes and the length are sampled at different moments, so their difference fluctuates.
+        // Expired messages leave without being delivered, which `unread` counts. It is derived from figures that are
+        // sampled at different moments, so it fluctuates by up to `slack`.
         let departures = queue.history.map(\.unread)
         let slack = queue.unreadSlack(over: facts.lag)
         let sinceLastDeparture = departures.duration { $0 >= queue.latest.unread - slack }

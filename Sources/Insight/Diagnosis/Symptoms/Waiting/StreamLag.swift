@@ -37,15 +37,17 @@ struct StreamLag: ProblemRule {
         }
     }
 
+    /// Whether the reader has been falling behind for long enough to make a trend, as observed or as estimated from its
+    /// lag and the rate at which that grows.
     private static func isGrowing(_ lags: Timeline<Int>, offsetUnchangedFor: Seconds, _ facts: Facts) -> Bool {
         // A reader that is far behind has been falling behind since before it was first seen, so a short window can
         // be enough.
         let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
             $0 >= facts.lag
         }
-        // The statistics may repeat a sample, so a few samples prove growth only if the reader's offset has not
-        // moved.
         return windows.contains { window in
+            // If the reader has not moved, any rise counts. Otherwise the lag must have risen throughout the window,
+            // because the statistics may repeat a sample.
             let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
             guard let growth, growth > 0 else { return false }
             // At this rate, building up the current lag takes `lag * window / growth` seconds.
@@ -54,6 +56,8 @@ struct StreamLag: ProblemRule {
         }
     }
 
+    /// Whether the reader is further behind than the stream is long, so that retention has removed messages that it has
+    /// not read. The stream's count may be older than the lag, so the growth in between is allowed for.
     private var isOvertaken: Bool {
         guard let retained, retained > 0 else { return false }
         let growthSinceCount = Self.countAge * max(0, growthPerSecond)

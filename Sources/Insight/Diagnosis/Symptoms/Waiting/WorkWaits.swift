@@ -24,10 +24,9 @@ struct WorkWaits: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            queue.waitingSymptom.map {
-                $0.detection(
-                    $0.isAlarm ? .warning : .info, queue.object, lasted: $0.lasted, chart: (.ready, queue.ready))
-            }
+            guard let symptom = queue.waitingSymptom else { return nil }
+            return symptom.detection(
+                symptom.isAlarm ? .warning : .info, queue.object, lasted: symptom.lasted, chart: (.ready, queue.ready))
         }
     }
 
@@ -60,7 +59,7 @@ struct WorkWaits: ProblemRule {
 
     /// The signs that are present. Each has its duration, and a function that describes it given the formatted
     /// duration.
-    private var signs: [(seconds: Seconds, words: (_ age: String) -> String)] {
+    private var signs: [(seconds: Seconds, describe: (_ age: String) -> String)] {
         let all: [(Seconds?, (String) -> String)] = [
             (standstill?.seconds, { "no message has been finished for \($0)" }),
             (holders.first?.seconds, { "a consumer has finished none of its messages for \($0)" }),
@@ -70,11 +69,13 @@ struct WorkWaits: ProblemRule {
             (delayed?.seconds, { "no delayed message has left for \($0)" }),
             (keptBackFor, { "no dead letter has left for \($0)" }),
         ]
-        return all.compactMap { seconds, words in seconds.map { ($0, words) } }
+        return all.compactMap { seconds, describe in seconds.map { ($0, describe) } }
     }
 
-    private var observations: [String] { signs.map { $0.words($0.seconds.asAge) } }
+    private var observations: [String] { signs.map { $0.describe($0.seconds.asAge) } }
     private var lasted: Seconds { signs.map(\.seconds).max() ?? 0 }
+
+    /// True unless the only sign is a standstill that deserves no warning by itself.
     private var isAlarm: Bool { standstill?.isAlarm != false || signs.count > 1 }
 
     var summary: String { "\(observations.first ?? "work waits"): \(ready.grouped) ready" }
