@@ -17,6 +17,7 @@ package enum MutationResult: Hashable, Sendable {
     /// A conversion to a quorum queue has finished, was rolled back, or has stopped halfway.
     case converted(ConversionResult)
 
+    /// The messages that the broker could have dropped during the change, and that are not known to have survived.
     package var atRisk: [MessagesAtRisk] {
         switch self {
         case .returned(_, let atRisk): atRisk.map { [$0] } ?? []

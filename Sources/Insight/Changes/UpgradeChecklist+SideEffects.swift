@@ -2,10 +2,10 @@ package import WarrenAudit
 package import WarrenManagementModel
 
 extension UpgradeChecklist {
-    /// The checklist with the side effects of the commands that change policies.
+    /// Returns the checklist with the side effects of each fix that changes a policy.
     ///
-    /// People run either one command, or all of them from the top. So each is checked both alone and after those above
-    /// it.
+    /// People run either one fix, or all of them from the top. So each fix is checked alone, and then together with the
+    /// earlier fixes of its vhost that destroy no messages.
     /// - Throws: If the broker does not answer.
     package func withSideEffects(at endpoint: any Inspecting) async throws(EndpointError) -> UpgradeChecklist {
         var checklist = self

@@ -6,8 +6,8 @@ package enum DetailTarget: Hashable, Sendable {
     case queue(ObjectID)
     /// A quorum queue: its bindings, policies and the state of its members.
     case quorumQueue(ObjectID)
-    /// The details of a queue, and the AMQP 1.0 links that consume it. The resulting ``Detail/target`` is the wrapped
-    /// target, not this case.
+    /// The details of the wrapped target, which is a queue, plus the AMQP 1.0 links that consume that queue. The
+    /// ``Detail`` that is read has the wrapped target as its ``Detail/target``.
     indirect case withLinks(DetailTarget, of: QueueID)
     /// An AMQP 1.0 connection by its name: its sessions.
     case sessions(String)

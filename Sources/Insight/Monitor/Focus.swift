@@ -37,7 +37,7 @@ package struct QueueFilter: Hashable, Sendable {
         self.passes = passes
     }
 
-    /// Whether both have the same text.
+    /// Compares only the texts, because the closures cannot be compared.
     package static func == (left: QueueFilter, right: QueueFilter) -> Bool { left.text == right.text }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(text) }

@@ -2,7 +2,8 @@ package import WarrenManagementModel
 
 /// What the console tells the monitor. Data flows back only as a new ``MonitorState``.
 package enum MonitorCommand: Hashable, Sendable {
-    /// These resources are on the screen. A newly shown one is requested if its sample is older than its interval.
+    /// Reports which resources are on the screen. A newly shown one is requested if its data is older than its polling
+    /// interval.
     case show(Set<Resource>)
     /// Request this page of queues. A new sort order shows at once if the whole list is loaded.
     case list(QueuePageRequest)

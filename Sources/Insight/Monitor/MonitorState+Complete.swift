@@ -2,21 +2,23 @@ import WarrenDiagnosis
 import WarrenManagementModel
 
 extension MonitorState {
-    /// Whether the timeline covers every watched queue, or was refused.
+    /// Whether the timeline covers every watched queue, or the request for it has failed.
     private var hasWholeTimeline: Bool {
         if timeline.error != nil { return true }
         return timeline.value != nil && watched.allSatisfy { id in clusterLog.queues.contains { $0.id == id } }
     }
 
-    /// Whether the leaders of all watched queues are known, or were refused.
+    /// Whether the leaders of all watched queues are known, or the request for them has failed.
     private var hasLeadership: Bool {
         if watched.isEmpty || leadership.error != nil { return true }
         return leadership.value != nil && leadershipRequestedFor == watched
     }
 
-    /// Whether everything a panel shows has been answered, or refused.
+    /// Whether there is nothing left to wait for: each of `resources`, and of those that every panel needs, has an
+    /// answer or an error, or is not supported by the broker.
     package func isComplete(for resources: Set<Resource>) -> Bool {
         resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
+            // If the broker records no timeline, it is built from the polled leaders. Only the timeline waits for them.
             if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }
             guard resource != .leadership else { return true }
             let sample = self[outlineOf: resource]

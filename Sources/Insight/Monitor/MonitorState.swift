@@ -17,7 +17,7 @@ package struct MonitorState: Sendable {
     package var isPaused = false
     /// The refresh interval asked for.
     package var interval: Duration = PollingLimits.defaultInterval
-    /// The monitor's time of this state. Ages at a later moment are computed from ``PollingClient/now``.
+    /// When this state was produced, on the monitor's clock. For the current time, use ``PollingClient/now``.
     package var time: Duration = .zero
 
     /// Totals and rates of the broker.
@@ -43,7 +43,7 @@ package struct MonitorState: Sendable {
     @Indirect package var connections = Sample<Page<ConnectionInfo>>()
     @Indirect package var channels = Sample<Page<ChannelInfo>>()
     @Indirect package var wiring = Sample<Wiring>()
-    /// The queues that were purged, while the broker still reports the count from before.
+    /// The queues that were purged, but for which the broker still reports the count from before the purge.
     package var pendingPurges: Set<QueueID> = []
     /// The last answer for each ``PolledList``.
     var lists: [ListKey: Sample<ListValue>] = [:]

@@ -48,12 +48,14 @@ package struct ObjectRights: Hashable, Sendable {
     package static func all(
         of permission: PermissionInfo, queues: [QueueInfo], exchanges: [ExchangeInfo], on broker: EndpointCapabilities
     ) -> [ObjectRights] {
+        // Each of these tests a name against one of the permission's three regular expressions.
         let configure = rule(permission.configure)
         let write = rule(permission.write)
         let read = rule(permission.read)
         let queueRights = queues.sorted { $0.name < $1.name }.map { queue in
             let name = queue.name
             let mayRead = read(queue.name)
+            // No user may declare a name that starts with "amq.", and only LavinMQ can purge a stream.
             let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
             let answers: [Operation: Answer] = [
                 .declare: name.hasPrefix("amq.") ? .never : configure(name), .consume: mayRead,
@@ -85,8 +87,11 @@ package struct ObjectRights: Hashable, Sendable {
             exchanges: try await endpoint.everyExchange(vhost: permission.vhost), on: try await endpoint.capabilities())
     }
 
+    /// Returns a function that tests names against a permission's regular expression. All its calls share one matching
+    /// budget.
     private static func rule(_ expression: String) -> (String) -> Answer {
-        // Both expressions deny everything, even on LavinMQ, where they would match the default exchange's empty name.
+        // An empty expression and `^$` deny everything. That holds even on LavinMQ, where they would otherwise match
+        // the default exchange's empty name.
         if expression.isEmpty || expression == "^$" { return { _ in .no } }
         if expression == ".*" { return { _ in .yes } }
         guard let pattern = try? Pattern(expression) else { return { _ in .unknown } }

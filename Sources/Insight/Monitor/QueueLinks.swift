@@ -20,7 +20,8 @@ package struct QueueLinks: Hashable, Sendable {
     /// Why the search has ended early.
     package var error: EndpointError?
 
-    /// Searches the AMQP 1.0 connections of the queue's vhost.
+    /// Searches the AMQP 1.0 connections of the queue's vhost for links that consume the queue. If a request fails, the
+    /// result has the error and the links that were found until then.
     static func search(_ endpoint: any Inspecting, for queue: QueueID) async -> QueueLinks {
         var links = QueueLinks()
         do throws(EndpointError) {
@@ -29,8 +30,10 @@ package struct QueueLinks: Hashable, Sendable {
             links.isPartial = !page.isWhole || connections.count > maxConnections
             for connection in connections.prefix(maxConnections) {
                 do throws(EndpointError) {
-                    links.found += try await endpoint.sessions(of: connection.name).flatMap(\.outgoing)
-                        .filter { $0.queue.exact == queue.name.exact }.map { Found(connection: connection, link: $0) }
+                    let outgoingLinks = try await endpoint.sessions(of: connection.name).flatMap(\.outgoing)
+                    for link in outgoingLinks where link.queue.exact == queue.name.exact {
+                        links.found.append(Found(connection: connection, link: link))
+                    }
                 } catch .notFound {
                     // The connection has closed since it was listed.
                 }

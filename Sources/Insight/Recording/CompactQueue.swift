@@ -30,31 +30,37 @@ struct CompactQueue: Sendable {
     /// Compacts a list of queues, reusing the shapes of an earlier list where they are unchanged.
     static func compacting(_ queues: [QueueInfo], reusing earlier: [CompactQueue]) -> [CompactQueue] {
         let earlierByID = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { _, last in last }
+        // Build the arrays of key paths once, rather than for each queue.
         let counts = counts
         let rates = rates
         let counters = MessageStats.counters
-        func rounded(_ rate: Double?) -> Double? { rate.flatMap { $0.isFinite ? ($0 * 100).rounded() / 100 : nil } }
         return queues.map { queue in
             // `take()` moves each figure out of the fields, so that only the shape remains in them.
             var otherFields = queue.fields
             var figures = counts.map { otherFields[keyPath: $0].take().map(Double.init) }
-            figures +=
-                rates.map { rounded(otherFields[keyPath: $0].take()?.rate) } + [
-                    rounded(otherFields.consumerUtilisation.take())
-                ]
+            figures += rates.map { roundedToHundredths(otherFields[keyPath: $0].take()?.rate) }
+            figures.append(roundedToHundredths(otherFields.consumerUtilisation.take()))
             if let stats = queue.messageStats {
+                // Empty statistics in the shape record that the queue has statistics at all.
                 otherFields.messageStats = MessageStats()
                 for counter in counters.map({ stats[keyPath: $0] }) {
-                    figures += [counter.map { Double($0.value) }, rounded(counter?.rate)]
+                    figures += [counter.map { Double($0.value) }, roundedToHundredths(counter?.rate)]
                 }
             }
             figures = withoutTrailingNils(figures)
             guard let earlierRecord = earlierByID[queue.id], earlierRecord.shape.queue.fields == otherFields else {
                 return CompactQueue(shape: Shape(QueueInfo(otherFields)), figures: figures)
             }
+            // If nothing has changed, the earlier array of figures is shared too.
             return earlierRecord.figures == figures
                 ? earlierRecord : CompactQueue(shape: earlierRecord.shape, figures: figures)
         }
+    }
+
+    /// Rounds a value to two decimals. Returns nil if it is not finite, because JSON cannot represent such a value.
+    private static func roundedToHundredths(_ value: Double?) -> Double? {
+        guard let value, value.isFinite else { return nil }
+        return (value * 100).rounded() / 100
     }
 
     private static func withoutTrailingNils(_ figures: [Double?]) -> [Double?] {
@@ -62,7 +68,7 @@ struct CompactQueue: Sendable {
         return Array(figures[...lastKnownIndex])
     }
 
-    /// Expands compact queues again.
+    /// Rebuilds the full queues, by putting the figures back in the order in which they were compacted.
     static func expanding(_ records: [CompactQueue]) -> [QueueInfo] {
         let counts = counts
         let rates = rates

@@ -22,7 +22,8 @@ package final class RecordingWriter: @unchecked Sendable {
     private let limit: Int
     private var file: gzFile?
     private var encoder = RecordingEncoder()
-    private var lastTime: Duration?
+    /// The time of the last moment that was written.
+    private var lastWrittenTime: Duration?
     private var hasHead = false
 
     /// Creates the file.
@@ -45,24 +46,28 @@ package final class RecordingWriter: @unchecked Sendable {
 
     deinit { close() }
 
-    /// Adds the moments that are newer than the last one written, and these events.
+    /// Writes the moments of `past` that have not been written yet, followed by `events`. The first call also writes
+    /// the head of the file, which names `broker`. Does nothing once the file is closed.
     /// - Throws: If the disk is full or the limit is reached. The file is then closed.
     package func add(_ past: StateHistory, _ events: [LoggedEvent], of broker: String) throws(RecordingError) {
         guard file != nil else { return }
         if !hasHead { try write(RecordingLine.Head(broker: broker)) }
         hasHead = true
-        let lastWrittenIndex = lastTime.flatMap { time in past.moments.lastIndex { $0.state.time <= time } }
+        let lastWrittenIndex = lastWrittenTime.flatMap { time in past.moments.lastIndex { $0.state.time <= time } }
         let writtenCount = lastWrittenIndex.map { $0 + 1 } ?? 0
         for moment in past.moments.dropFirst(writtenCount) {
             try write(encoder.line(for: moment))
-            lastTime = moment.state.time
+            lastWrittenTime = moment.state.time
         }
+        // Events carry their own times, so the time of their line is not used.
         if !events.isEmpty { try write(RecordingLine(time: 0, events: events)) }
     }
 
     /// Closes the file. Every line has already been flushed, so this adds only gzip's checksum.
     package func close() { if let file = file.take() { gzclose(file) } }
 
+    /// Appends one line of JSON and flushes it.
+    /// - Throws: If the line cannot be encoded or written, or the file has reached its limit. The file is then closed.
     private func write(_ line: some Encodable) throws(RecordingError) {
         func closeWithError(_ reason: String) -> RecordingError {
             close()
@@ -93,7 +98,7 @@ package struct Recording: Sendable {
     /// Whether the file ends before the recording was closed.
     package let isCutOff: Bool
 
-    /// Reads a file, up to the cut if it was cut off.
+    /// Reads a recording. A truncated file is read up to its last complete line.
     /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
     package init(path: String) throws(RecordingError) {
         var decoder = RecordingDecoder()
@@ -103,7 +108,8 @@ package struct Recording: Sendable {
             description: "\(path) is not a Warren recording; make one with 'warren record'")
         isCutOff = try Self.readLines(path) { line throws(RecordingError) in
             lineNumber += 1
-            guard head != nil else {
+            // The first line is the head.
+            if head == nil {
                 head = try Self.decodeHead(line, of: path)
                 guard head != nil else { throw notARecording }
                 return
@@ -144,21 +150,22 @@ package struct Recording: Sendable {
         }
         defer { gzclose(file) }
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        var line = Data()
+        // The beginning of a line whose end has not been read yet.
+        var partialLine = Data()
         while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {
             var rest = buffer[..<count]
             while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-                try handleLine(line + rest[..<end])
-                line = Data()
+                try handleLine(partialLine + rest[..<end])
+                partialLine = Data()
                 rest = rest[(end + 1)...]
             }
-            line += rest
-            guard line.count < maxLineBytes else {
+            partialLine += rest
+            guard partialLine.count < maxLineBytes else {
                 throw RecordingError(description: "\(path) is not a Warren recording")
             }
         }
         let isCutOff = try endedInCompressedData(file, path: path)
-        return isCutOff || !line.isEmpty
+        return isCutOff || !partialLine.isEmpty
     }
 
     /// Whether reading stopped in the middle of the compressed data.

@@ -19,7 +19,8 @@ struct RecordingLine: Codable {
         var broker: String
     }
 
-    /// A sample of the monitor.
+    /// A ``Sample`` as it is stored in the file. `at` is when it was sampled and `every` is its polling interval, both
+    /// in milliseconds.
     struct Part<Value: Codable & Sendable & Equatable>: Codable, Equatable {
         var value: Value?
         var at: Double?
@@ -33,6 +34,8 @@ struct RecordingLine: Codable {
             every = sample.interval.wholeMilliseconds
         }
 
+        /// The sample for a replay. A missing value is marked as not recorded, and the interval is at least the
+        /// shortest one that a monitor uses.
         var sample: Sample<Value> {
             var sample = Sample(
                 value: value, sampledAt: at.map(Duration.init(recorded:)), isStale: stale,
@@ -84,17 +87,19 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
-    /// Limits how often the problems are rewritten while their number is unchanged. The minimum pause is `count /
-    /// problemsPerSecondOfPause` seconds: 5 s for 50 problems.
+    /// While the number of problems stays the same, they are written again only after a pause of one second for this
+    /// many problems. For example, 50 problems are written at most every 5 s.
     private static let problemsPerSecondOfPause = 10
 
     private var lastMoment: Moment?
+    /// The queues of the previous line. Each keeps its row number for as long as it is listed.
     private var rows: [QueueID: (number: Int, record: CompactQueue)] = [:]
-    private var order: [Int] = []
-    private var lastNumber = 0
+    private var rowOrder: [Int] = []
+    private var lastRowNumber = 0
     /// The time, number and revision of the problems that were written last.
     private var writtenProblems: (time: Duration, count: Int, revision: Int)?
 
+    /// Returns the line for the next moment, with only the parts that have changed since the previous moment.
     mutating func line(for moment: Moment) -> RecordingLine {
         let state = moment.state
         let previousState = lastMoment?.state
@@ -121,6 +126,7 @@ struct RecordingEncoder {
         line.sides = changed(\.cluster.sides)
         let previousTime = previousState?.time.wholeMilliseconds ?? 0
         let previousSignals = previousState?.signals ?? []
+        // Write only the signals that are new since the previous line.
         line.signals = state.signals.filter { !previousSignals.contains($0) && $0.to >= previousTime }
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
@@ -146,16 +152,18 @@ struct RecordingEncoder {
         return writtenProblems.count != count || state.time - writtenProblems.time >= pause
     }
 
+    /// Adds the shapes and figures of the queues that have changed, and the page if it or its order has changed. The
+    /// line refers to each queue by a row number, which the queue gets when it first appears.
     private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
         let previousRows = rows
-        let previousOrder = order
+        let previousOrder = rowOrder
         var shapes: [Int: QueueInfo] = [:]
         var figures: [Int: [Double?]] = [:]
         rows = [:]
-        order = moment.queues.map { record in
+        rowOrder = moment.queues.map { record in
             let previousRow = previousRows[record.shape.queue.id]
-            if previousRow == nil { lastNumber += 1 }
-            let number = previousRow?.number ?? lastNumber
+            if previousRow == nil { lastRowNumber += 1 }
+            let number = previousRow?.number ?? lastRowNumber
             if previousRow?.record.shape !== record.shape { shapes[number] = record.shape.queue }
             if previousRow?.record.figures != record.figures { figures[number] = record.figures }
             rows[record.shape.queue.id] = (number, record)
@@ -163,21 +171,20 @@ struct RecordingEncoder {
         }
         line.shapes = shapes.isEmpty ? nil : shapes
         line.figures = figures.isEmpty ? nil : figures
-        guard order != previousOrder || moment.state.queues != lastMoment?.state.queues else { return }
-        line.queues = .init(moment.state.queues.map { $0.with(order) })
+        guard rowOrder != previousOrder || moment.state.queues != lastMoment?.state.queues else { return }
+        line.queues = .init(moment.state.queues.map { $0.with(rowOrder) })
     }
 
     /// Removes all client properties except those that name the client, because the rest may contain anything, even
     /// secrets.
     private static func withoutProperties(_ page: Page<ConnectionInfo>) -> Page<ConnectionInfo> {
-        page.with(
-            page.items.map { connection in
-                var connection = connection
-                connection.clientProperties = connection.clientProperties.filter {
-                    ["connection_name", "client_id", "product"].contains($0.key)
-                }
-                return connection
-            })
+        let namingKeys = ["connection_name", "client_id", "product"]
+        var connections = page.items
+        for index in connections.indices {
+            let properties = connections[index].clientProperties
+            connections[index].clientProperties = properties.filter { namingKeys.contains($0.key) }
+        }
+        return page.with(connections)
     }
 }
 
@@ -190,14 +197,16 @@ struct RecordingDecoder {
     private(set) var events: [LoggedEvent] = []
     private var state = MonitorState(endpoints: [])
     private var rows: [Int: CompactQueue] = [:]
-    private var order: [Int] = []
-    private var hasProblems = false
+    private var rowOrder: [Int] = []
+    private var hasRecordedProblems = false
 
+    /// Collects the events of a line, applies its changes to the state so far, and appends the result as a moment.
     mutating func add(_ line: RecordingLine) {
         events += line.events ?? []
         // A line without a timeline has only events, and is not a moment.
         guard let timeline = line.timeline else { return }
         state.isRecorded = true
+        // Time must not run backwards, even in a damaged file.
         state.time = max(state.time, Duration(recorded: line.time))
         line.source?.apply(to: &state)
         applyLists(of: line)
@@ -229,14 +238,16 @@ struct RecordingDecoder {
 
     private mutating func applyProblems(of line: RecordingLine) {
         // Earlier versions of Warren did not record problems. For such a file, derive them from the nodes.
-        hasProblems = hasProblems || line.problems != nil
+        hasRecordedProblems = hasRecordedProblems || line.problems != nil
         if let problems = line.problems {
             state.problems = problems
-        } else if !hasProblems {
+        } else if !hasRecordedProblems {
             state.problems = ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1))
         }
     }
 
+    /// Updates the cluster from a line. Its nodes and the rest of it are recorded separately, and either may be absent
+    /// because it has not changed.
     private mutating func applyCluster(of line: RecordingLine) {
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster
@@ -251,19 +262,22 @@ struct RecordingDecoder {
     /// Applies the line's changes to the queues, and returns all queues in their listed order.
     private mutating func applyQueues(of line: RecordingLine) -> [CompactQueue] {
         if let page = line.queues {
-            order = page.value?.items ?? []
+            rowOrder = page.value?.items ?? []
             state.queues = page.sample.map { $0.with([]) }
         }
         let previousRows = rows
         rows = [:]
-        return order.compactMap { number -> CompactQueue? in
-            guard rows[number] == nil,
-                let shape = line.shapes?[number].map(CompactQueue.Shape.init) ?? previousRows[number]?.shape
-            else { return nil }
-            rows[number] = CompactQueue(
-                shape: shape, figures: line.figures?[number] ?? previousRows[number]?.figures ?? [])
-            return rows[number]
+        var queues: [CompactQueue] = []
+        // A damaged file may list a row twice, or list one whose shape it never gave. Such rows are skipped.
+        for number in rowOrder where rows[number] == nil {
+            let newShape = line.shapes?[number].map(CompactQueue.Shape.init)
+            guard let shape = newShape ?? previousRows[number]?.shape else { continue }
+            let figures = line.figures?[number] ?? previousRows[number]?.figures ?? []
+            let queue = CompactQueue(shape: shape, figures: figures)
+            rows[number] = queue
+            queues.append(queue)
         }
+        return queues
     }
 }
 
@@ -289,13 +303,17 @@ extension RecordingLine.Source {
         wallClock = state.wallClock
     }
 
+    /// Restores the endpoint, its status and its capabilities in the state of a replay.
     fileprivate func apply(to state: inout MonitorState) {
         let knownProducts: [EndpointCapabilities.Product] = [.rabbitMQ, .lavinMQ, .warren]
         state.capabilities = EndpointCapabilities(
             product: knownProducts.first { $0.name == product } ?? .other(product), version: version,
             listsAllNodes: listsAllNodes, injectsFaults: injectsFaults, recordsTimeline: recordsTimeline)
-        state.status =
-            ["live": .live, "stale": .stale][status] ?? .unreachable(.unreachable(address, reason: "as recorded"))
+        switch status {
+        case "live": state.status = .live
+        case "stale": state.status = .stale
+        default: state.status = .unreachable(.unreachable(address, reason: "as recorded"))
+        }
         state.endpoint = address
         state.wallClock = min(max(wallClock, 0), Self.maxWallClock)
         state.listedQueues.vhost = vhost
@@ -304,7 +322,8 @@ extension RecordingLine.Source {
 }
 
 extension Page {
-    /// The page with other items, and the same totals.
+    /// The page with other items and the same totals. With no items it keeps the old item count, because the queues of
+    /// a moment are stored apart from their page.
     fileprivate func with<Other>(_ items: [Other]) -> Page<Other> {
         var other = Page<Other>(
             items: items, page: page, pageSize: pageSize, filteredCount: filteredCount, totalCount: totalCount)

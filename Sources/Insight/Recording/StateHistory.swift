@@ -43,7 +43,7 @@ package struct StateHistory: Sendable {
     package static let maxSize = 8 << 20
     /// The charts of a moment show this much of the time before it.
     private static let chartTime = Duration.seconds(70)
-    /// The time between two moments while lists are stalled or a probe runs.
+    /// The time between two moments while the broker's lists hang or a probe runs.
     private static let busyInterval = Duration.seconds(1)
     /// The minimum number of moments that are kept, even if they exceed ``maxSize``.
     private static let minMoments = 4
@@ -70,11 +70,12 @@ package struct StateHistory: Sendable {
 
     package init(_ moments: [Moment] = []) { self.moments = moments }
 
-    /// Records a new state. Each refresh and each change of the cluster starts a new moment, and so does each second
-    /// while lists are stalled or a probe runs.
+    /// Records a new state. Of the states of one refresh, only the last becomes a moment. A change of the cluster
+    /// becomes a moment at once, and so does one state each second while lists hang or a probe runs.
     package mutating func record(_ state: MonitorState) {
         if shownTime != nil { present = state }
-        guard state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty else { return }
+        let hasData = state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty
+        guard hasData else { return }
         let previousState = pendingState ?? moments.last?.state
         let hasClusterChanged =
             if let previousState {
@@ -84,13 +85,15 @@ package struct StateHistory: Sendable {
         let isChange = hasClusterChanged || hasNewEvent
         let isNewRefresh = previousState?.overview.sampledAt != state.overview.sampledAt
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
+        // The pending state is the last one before this change or refresh, so keep it before it is replaced.
         if isChange || isNewRefresh { finishPendingMoment() }
         pendingState = state
         let isDue = isBusy && state.time - (moments.last?.state.time ?? .zero) >= Self.busyInterval
         if isChange || isDue { finishPendingMoment() }
     }
 
-    /// Turns the newest recorded state into a moment, if it is not one yet.
+    /// Turns the newest recorded state into a moment, if it is not one yet. Then drops moments until the history fits
+    /// in ``maxSize``.
     package mutating func finishPendingMoment() {
         guard var state = pendingState.take() else { return }
         let timeline = state.clusterLog.excerpt(since: lastClusterLog)
@@ -103,8 +106,8 @@ package struct StateHistory: Sendable {
         // Drop old signals. Only a recording in progress needs them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
-        size += size(at: moments.count - 1)
-        while size > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
+        totalSize += size(at: moments.count - 1)
+        while totalSize > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
     }
 
     /// Removes what a moment stores in compact form, or what can be rebuilt from earlier moments.
@@ -119,7 +122,8 @@ package struct StateHistory: Sendable {
         state.counted?.counts.entries = []
     }
 
-    private var size = 0
+    /// The approximate size of all moments in bytes.
+    private var totalSize = 0
 
     private func size(at index: Int) -> Int { moments[index].size(after: moments[..<index].last) }
 
@@ -127,11 +131,11 @@ package struct StateHistory: Sendable {
     private mutating func dropLeastUsefulMoment() {
         let index = indexOfLeastUsefulMoment()
         // The size of the next moment changes too, because it depends on the moment before it.
-        size -= size(at: index) + size(at: index + 1)
+        totalSize -= size(at: index) + size(at: index + 1)
         let droppedMoment = moments.remove(at: index)
         let events = droppedMoment.timeline.events + moments[index].timeline.events
         moments[index].timeline.events = events.suffix(Self.maxEventsPerMoment)
-        size += size(at: index)
+        totalSize += size(at: index)
     }
 
     /// Finds the moment whose removal leaves the smallest gap in time relative to its age. A gap near an event counts
@@ -158,7 +162,8 @@ package struct StateHistory: Sendable {
     /// The index of the last moment at or before `time`, or 0 if there is none.
     package func place(at time: Duration) -> Int { moments.lastIndex { $0.state.time <= time } ?? 0 }
 
-    /// Rebuilds the full state of the moment at an index, including its history and cluster log.
+    /// Rebuilds the full state of the moment at an index. Its charts and its cluster log are not stored, so they are
+    /// rebuilt by replaying the moments that lead up to it.
     package func state(at targetIndex: Int) -> MonitorState {
         let chartStart = moments[targetIndex].state.time - Self.chartTime
         var history = History()
@@ -182,8 +187,8 @@ package struct StateHistory: Sendable {
             }
             if isInChartTime {
                 var timeline = moment.timeline
-                // Merge all events together with the last moment. If an event was reported twice, its later and more
-                // complete text is then the one that is kept.
+                // Hold back all events until the target moment and merge them in one step. If an event was reported
+                // twice, its later and more complete text is then the one that is kept.
                 timeline.events = index == targetIndex ? events : []
                 clusterLog.merge(timeline, isPolled: !currentState.recordsTimeline)
             }
@@ -198,12 +203,12 @@ package struct StateHistory: Sendable {
         return fullState
     }
 
-    /// Makes the moment at index `place` the one on the screen, and returns its state. `now` is the current live state,
+    /// Makes the moment at `index` the one on the screen, and returns its state. `now` is the current live state,
     /// which is restored when the user returns to the present.
-    package mutating func show(_ place: Int, from now: MonitorState?) -> MonitorState {
+    package mutating func show(_ index: Int, from now: MonitorState?) -> MonitorState {
         if shownTime == nil { present = now }
-        shownTime = moments[place].state.time
-        return state(at: place)
+        shownTime = moments[index].state.time
+        return state(at: index)
     }
 
     /// Moves `step` moments forward, or back if it is negative. Returns the state to show, or nil if there is none in

@@ -19,10 +19,12 @@ package struct Check {
         verdict = muting.verdict(monitor.problems, vhost: vhost)
     }
 
-    /// Observes a broker for some time, and then for up to `timeout` until everything that may have a problem has been
-    /// read.
+    /// Observes a broker for `time`, and then for up to `timeout` more, until everything that may have a problem has
+    /// been read.
     ///
-    /// - Parameter progress: Gets a line about what is happening, about once a second.
+    /// - Parameters:
+    ///   - progress: Gets a line about what is happening, about once a second.
+    ///   - muting: Returns the mutes that apply, given the final state.
     /// - Throws: The endpoint's error if it never answers or refuses the user, and `notFound` for an unknown virtual
     ///   host.
     package static func observe(
@@ -53,13 +55,14 @@ package struct Check {
         var isObservationOver = false
         for await newState in states {
             if let newState { monitor = newState } else { isObservationOver = true }
-            if let error = monitor.status.error, monitor.capabilities == nil { throw error }
+            let hasConnected = monitor.capabilities != nil
+            if let error = monitor.status.error, !hasConnected { throw error }
             if let vhost, let vhosts = monitor.vhosts.value, !vhosts.contains(where: { $0.name.exact == vhost.exact }) {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
             let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
             progress(progressLine(unread: unread, elapsed: client.now, of: time))
-            if isObservationOver, monitor.capabilities != nil, expectsNoMoreData(monitor, unread: unread) { break }
+            if isObservationOver, hasConnected, expectsNoMoreData(monitor, unread: unread) { break }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now
@@ -82,6 +85,7 @@ package struct Check {
     }
 
     private static func progressLine(unread: [Gap], elapsed: Duration, of time: Duration) -> String {
+        // The extra second rounds the remaining time up, so that the countdown does not show zero.
         let timeText =
             elapsed < time
             ? "Observing for another \(Figures.wholeAge(time - elapsed + .seconds(1)))"
@@ -90,19 +94,20 @@ package struct Check {
             ? timeText : "\(timeText); still to read: \(unread.map(\.subject).joined(separator: ", "))"
     }
 
-    /// A message that the time ran out before everything was read; nil if it did not, or if there is a known reason.
+    /// A message that the broker was too slow for everything to be read in time. Nil if everything was read, or if the
+    /// data is missing for another reason, which ``failure`` reports.
     package var timeoutMessage: String? {
-        guard !Self.unread(in: verdict, monitor).isEmpty, monitor.status.error == nil,
-            !monitor.cluster.hasHangingLists, !monitor.cluster.isDivided
-        else { return nil }
-        return
-            "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); raise --timeout to wait longer"
+        let hasOtherCause = monitor.status.error != nil || monitor.cluster.hasHangingLists || monitor.cluster.isDivided
+        guard !Self.unread(in: verdict, monitor).isEmpty, !hasOtherCause else { return nil }
+        return "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "
+            + "raise --timeout to wait longer"
     }
 
     /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a
     /// ``timeoutMessage``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }
+        // Vhosts that are closed to the user are a failure only if that leaves nothing to check.
         for case .closedVhosts(let names) in verdict.notChecked {
             let areAllVhostsClosed = names.count == monitor.vhosts.value?.count
             guard vhost != nil || areAllVhostsClosed else { continue }
@@ -119,11 +124,13 @@ package struct Check {
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
     }
 
-    /// The unmuted problems whose severity is at least `least`; empty if `least` is nil. An unreachable broker is left
-    /// out, because it is reported as a ``failure``.
-    package func problems(from least: Problem.Severity?) -> [Verdict.Line] {
-        guard let least else { return [] }
-        return (verdict.alarms + verdict.notes).filter { $0.severity >= least && $0.problem.kind != .brokerUnreachable }
+    /// The unmuted problems whose severity is at least `minSeverity`; empty if that is nil. An unreachable broker is
+    /// left out, because it is reported as a ``failure``.
+    package func problems(from minSeverity: Problem.Severity?) -> [Verdict.Line] {
+        guard let minSeverity else { return [] }
+        return (verdict.alarms + verdict.notes).filter {
+            $0.severity >= minSeverity && $0.problem.kind != .brokerUnreachable
+        }
     }
 
     // MARK: Text
@@ -145,20 +152,24 @@ package struct Check {
             + line.effects.map { "            \(sentence($0))" }
     }
 
+    /// The last line of the output, such as "mq-1: 2 warnings, 1 muted; observed for 10s".
     private var summaryLine: String {
         let isComplete = verdict.notChecked.isEmpty && timeoutMessage == nil
-        let result =
-            (timeoutMessage == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
-            + (verdict.alarms.isEmpty ? [isComplete ? "no problems" : "no problem seen"] : [])
-        let mutedCount = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
-        return
-            "\(monitor.endpoint): \((result + mutedCount).joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
+        var parts: [String] = []
+        if timeoutMessage != nil { parts.append("incomplete") }
+        parts += verdict.counts().map(\.text)
+        if verdict.alarms.isEmpty { parts.append(isComplete ? "no problems" : "no problem seen") }
+        if !verdict.muted.isEmpty { parts.append("\(verdict.muted.count.grouped) muted") }
+        return "\(monitor.endpoint): \(parts.joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
     }
 
+    /// A problem's summary after its subject, such as "queue orders in /: no consumer: 12 ready". The broker itself is
+    /// not named as a subject.
     func sentence(_ problem: Problem) -> String {
         let subject = problem.subject
-        let place = subject.vhost.isEmpty ? "" : " in \(subject.vhost)"
-        return (subject == .broker ? "" : "\(subject.type.rawValue) \(subject.title)\(place): ") + problem.summary
+        guard subject != .broker else { return problem.summary }
+        let vhostText = subject.vhost.isEmpty ? "" : " in \(subject.vhost)"
+        return "\(subject.type.rawValue) \(subject.title)\(vhostText): " + problem.summary
     }
 
     // MARK: JSON
@@ -193,18 +204,19 @@ package struct Check {
         var fields: [String: JSONValue] = [
             "severity": .string(line.severity.rawValue), "kind": .string(problem.kind.rawValue),
             "summary": .string(sentence(problem)), "objects": .array(objects), "muted": .bool(mutedUntil != nil),
-            "since": time(monitor.wallClock + problem.begin), "since_is_exact": .bool(problem.isBeginKnown),
+            "since": timestamp(monitor.wallClock + problem.begin), "since_is_exact": .bool(problem.isBeginKnown),
             "stale": .bool(problem.freshness == .stale),
             "evidence": .array(problem.cause.evidence.map(JSONValue.string)),
             "remedies": .array(problem.cause.remedies.map { .string($0.text) }),
             "effects": .array(line.effects.map { json(Verdict.Line(problem: $0)) }),
         ]
+        // These two fields are left out if they have no value. A mute that never expires has no end time.
         fields["outlook"] = problem.cause.outlook.map(JSONValue.string)
-        fields["muted_until"] = mutedUntil.flatMap { $0.isFinite ? time($0) : nil }
+        fields["muted_until"] = mutedUntil.flatMap { $0.isFinite ? timestamp($0) : nil }
         return .object(fields)
     }
 
-    private func time(_ seconds: Double) -> JSONValue {
+    private func timestamp(_ seconds: Double) -> JSONValue {
         .string(Date(timeIntervalSince1970: seconds).formatted(.iso8601))
     }
 }

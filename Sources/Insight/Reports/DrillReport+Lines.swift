@@ -10,7 +10,8 @@ extension DrillReport {
         let skippedCount = checks.count { $0.verdict == .skipped }
         let heldCount = checks.count { $0.verdict == .holds }
         if verdict == .skipped, heldCount > 0 { return "mostly skipped" }
-        return verdict.rawValue + (skippedCount > 0 && verdict == .holds ? ", \(skippedCount) skipped" : "")
+        if verdict == .holds, skippedCount > 0 { return verdict.rawValue + ", \(skippedCount) skipped" }
+        return verdict.rawValue
     }
 
     /// The style in which a line is drawn. The verdict is nil for a step that is still running.
@@ -20,8 +21,10 @@ extension DrillReport {
     package func lines(width: Int, wrap: (String, Int) -> [String]) -> [(text: String, tone: Tone)] {
         /// A text after a label. Continuation lines are indented by the label's width.
         func labelled(_ label: String, _ text: String, _ tone: Tone) -> [(text: String, tone: Tone)] {
-            wrap(text, max(10, width - label.count)).enumerated().map { place, line in
-                ((place == 0 ? label : String(repeating: " ", count: label.count)) + line, tone)
+            let minTextWidth = 10
+            let indent = String(repeating: " ", count: label.count)
+            return wrap(text, max(minTextWidth, width - label.count)).enumerated().map { index, line in
+                ((index == 0 ? label : indent) + line, tone)
             }
         }
         var lines: [(text: String, tone: Tone)] = []
@@ -32,11 +35,16 @@ extension DrillReport {
             lines += labelled(
                 "", "\(stepVerdict?.rawValue.uppercased() ?? "RUNNING"): \(check.claim)", .verdict(stepVerdict))
             if check.verdict != nil { lines += labelled("  did  ", check.did, .dim) }
-            lines += labelled(
-                stepVerdict == .skipped ? "  why  " : "  saw  ", check.saw, stepVerdict == .skipped ? .dim : .plain)
+            if stepVerdict == .skipped {
+                lines += labelled("  why  ", check.saw, .dim)
+            } else {
+                lines += labelled("  saw  ", check.saw, .plain)
+            }
             let tableIndent = "       "
-            for (place, line) in (check.table?.lines(width: width - tableIndent.count) ?? []).enumerated() {
-                lines.append((tableIndent + line, place == 0 ? .dim : .plain))
+            let tableLines = check.table?.lines(width: width - tableIndent.count) ?? []
+            for (index, line) in tableLines.enumerated() {
+                let isHeading = index == 0
+                lines.append((tableIndent + line, isHeading ? .dim : .plain))
             }
         }
         for problem in problems { lines += [("", .plain)] + labelled("", problem, .verdict(.fails)) }
@@ -62,13 +70,14 @@ extension DrillReport.Table {
     }
 
     /// The heading and the cells of a column, padded to the same width.
-    private func paddedCells(ofColumn place: Int) -> [String] {
-        let cells = ([heads] + rows).map { $0.dropFirst(place).first ?? "" }
+    private func paddedCells(ofColumn column: Int) -> [String] {
+        let cells = ([heads] + rows).map { $0.dropFirst(column).first ?? "" }
         let widest = cells.map(\.count).max() ?? 0
-        let isNumber = cells.dropFirst().allSatisfy { $0.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
+        func isNumber(_ cell: String) -> Bool { cell.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
+        let isRightAligned = cells.dropFirst().allSatisfy(isNumber)
         return cells.map { cell in
             let gap = String(repeating: " ", count: widest - cell.count)
-            return isNumber ? gap + cell : cell + gap
+            return isRightAligned ? gap + cell : cell + gap
         }
     }
 

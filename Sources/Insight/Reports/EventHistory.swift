@@ -23,7 +23,7 @@ package struct EventHistory: Sendable {
     /// The revision of the problem log that was last observed.
     private var revision = 0
     /// The highest severity that each open problem has reached.
-    private var problems: [Problem.Key: Problem.Severity] = [:]
+    private var peakSeverities: [Problem.Key: Problem.Severity] = [:]
     /// The sides of the current network partition as text, such as "mq-1 | mq-2 mq-3"; nil if there is none.
     private var partition: String?
 
@@ -37,6 +37,7 @@ package struct EventHistory: Sendable {
         return unsaved
     }
 
+    /// Appends events to the history and to the unsaved events. Each keeps only the newest ``maxEvents``.
     package mutating func add(_ new: [LoggedEvent]) {
         unsaved = (unsaved + new).suffix(Self.maxEvents)
         dropped += max(0, events.count + new.count - Self.maxEvents)
@@ -58,6 +59,7 @@ package struct EventHistory: Sendable {
         observeProblems(monitor, at: now)
     }
 
+    /// Adds the events of the cluster's log that have not been added before.
     private mutating func observeCluster(_ log: ClusterLog) {
         // Compare events without their text, because a later answer may repeat an event with more text.
         let keys = log.events.map {
@@ -70,6 +72,7 @@ package struct EventHistory: Sendable {
                 text: event.words)
         }
         add(newEvents)
+        // An empty log does not reset the set, so that the same events are not added again if they reappear.
         if !keys.isEmpty { addedTimelineEvents = Set(keys) }
     }
 
@@ -85,18 +88,20 @@ package struct EventHistory: Sendable {
         add([endEvent, startEvent].compactMap { $0 })
     }
 
+    /// Adds an event for each warning or critical problem that has begun, become worse or ended.
     private mutating func observeProblems(_ monitor: MonitorState, at now: Double) {
         let log = monitor.problems
         guard log.revision != revision else { return }
         // The cluster's log already reports nodes and links, and more precisely.
         let openProblems = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
-        let previousSeverities = problems
+        let previousSeverities = peakSeverities
         revision = log.revision
-        problems = Dictionary(openProblems.map { ($0.key, max($0.severity, previousSeverities[$0.key] ?? .info)) }) {
-            $1
+        peakSeverities = [:]
+        for problem in openProblems {
+            peakSeverities[problem.key] = max(problem.severity, previousSeverities[problem.key] ?? .info)
         }
         let newOrWorseProblems = openProblems.filter { $0.severity > (previousSeverities[$0.key] ?? .info) }
-        let endedKeys = previousSeverities.keys.filter { problems[$0] == nil }
+        let endedKeys = previousSeverities.keys.filter { peakSeverities[$0] == nil }
         let startEvents = newOrWorseProblems.map { LoggedEvent($0, at: now) }
         let endEvents = endedKeys.compactMap { Self.endEvent(ofProblem: $0, monitor, at: now) }
         addProblemEvents(startEvents + endEvents, at: now)
@@ -129,6 +134,8 @@ package struct EventHistory: Sendable {
 }
 
 extension LoggedEvent {
+    /// The event for the beginning of a problem. A problem of the broker as a whole is logged as a console event, and
+    /// one of a node or a link as an alarm.
     fileprivate init(_ problem: Problem, at time: Double) {
         let kind: Kind =
             if problem.subject == .broker {
@@ -157,6 +164,8 @@ extension NodeState {
 }
 
 extension ClusterTimeline.Event {
+    /// The kind under which the event is logged: `leader` if it is about a queue, `node` if it is about a node, and
+    /// otherwise `console`.
     fileprivate var loggedKind: LoggedEvent.Kind {
         if queue != nil { return .leader }
         return node.isEmpty ? .console : .node

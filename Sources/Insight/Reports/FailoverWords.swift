@@ -22,14 +22,18 @@ package enum FailoverWords {
 
     /// Formats a duration that is still growing, with an ellipsis and at most one decimal: "1.2 s…".
     package static func ongoingSpan(_ milliseconds: Double) -> String {
-        milliseconds < 1_000 || milliseconds >= 99_950
-            ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
+        let isShownInOtherUnit = milliseconds < 1_000 || milliseconds >= 99_950
+        return isShownInOtherUnit ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
     }
 
-    /// Formats a time relative to the incident as signed seconds: "+0.084", "-0.100", "+123.4".
+    /// Formats a time relative to the incident as signed seconds: "+0.084", "-0.100", "+123.4". It has three decimals
+    /// if the time is below 100 s and is known that precisely, and otherwise one.
+    ///
+    /// - Parameter precision: How precisely the time is known, in milliseconds.
     package static func offset(_ milliseconds: Double, precision: Double) -> String {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
+        // The cap keeps an absurd time from overflowing when it is converted to an integer.
         if precision >= tenthOfSecond || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
         let totalMilliseconds = Int(value.rounded())
         let decimals = String(totalMilliseconds % 1_000)
@@ -51,6 +55,7 @@ package enum FailoverWords {
         return "between \(clock.time(first)) and \(clock.time(last))"
     }
 
+    /// How long a queue confirmed nothing, or why there is no such time.
     package static func outage(_ line: FailoverTimeline.QueueLine) -> String {
         switch line.outage {
         case .ended(let from, let to): span(to - from)
@@ -61,15 +66,17 @@ package enum FailoverWords {
         }
     }
 
-    /// Whether a queue has a leader, or for how long it had none: "under 1.4 s", "over 12 s". For queues whose confirms
-    /// are not measured.
+    /// For how long a queue had no leader, such as "under 1.4 s". If it has no such time, whether it is "up" or "down"
+    /// now. This is shown for queues whose confirms are not measured.
     package static func leadership(_ line: FailoverTimeline.QueueLine) -> String {
-        if line.isLeaderUnknown, line.leader == nil || line.leaderlessTime != nil { return "unknown" }
-        return line.leaderlessTime.map { length(least: $0.least, most: $0.most) }
-            ?? (line.leader == nil ? "down" : "up")
+        let appearsUnaffected = line.leader != nil && line.leaderlessTime == nil
+        if line.isLeaderUnknown, !appearsUnaffected { return "unknown" }
+        if let time = line.leaderlessTime { return length(least: time.least, most: time.most) }
+        return line.leader == nil ? "down" : "up"
     }
 
-    /// A length between two bounds in milliseconds: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
+    /// Formats a duration of which only the bounds are known: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
+    /// The bounds are in milliseconds, and `most` is nil if there is no upper bound.
     package static func length(least: Double, most: Double?) -> String {
         let from = seconds(least / 1_000, .down)
         let isNearZero = least < tenthOfSecond
@@ -77,8 +84,8 @@ package enum FailoverWords {
         return isNearZero ? "under \(to) s" : "\(from)–\(to) s"
     }
 
-    /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not
-    /// known.
+    /// For how long a queue was down: "6.2 s", "7.0 s…" if no end was seen, or "3.0–5.1 s" if `precision`, in
+    /// milliseconds, is too coarse for an exact time. Nil if no down time is known.
     package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
         guard let time = line.downTime else { return nil }
         guard let most = time.most else { return ongoingSpan(time.least) }
@@ -94,15 +101,17 @@ package enum FailoverWords {
         return "\(tenths / 10).\(tenths % 10)"
     }
 
+    /// Formats a number that is not negative with one decimal.
     private static func tenths(_ value: Double) -> String {
-        let whole = Int((value * 10).rounded())
-        return "\(whole / 10).\(whole % 10)"
+        let tenths = Int((value * 10).rounded())
+        return "\(tenths / 10).\(tenths % 10)"
     }
 
+    /// Formats a number that is not negative with two decimals.
     private static func hundredths(_ value: Double) -> String {
-        let whole = Int((value * 100).rounded())
-        let rest = whole % 100
-        return "\(whole / 100).\(rest < 10 ? "0" : "")\(rest)"
+        let hundredths = Int((value * 100).rounded())
+        let decimals = hundredths % 100
+        return "\(hundredths / 100).\(decimals < 10 ? "0" : "")\(decimals)"
     }
 }
 

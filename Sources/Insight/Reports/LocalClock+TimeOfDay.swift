@@ -15,8 +15,10 @@ extension LocalClock {
     /// The time at which this clock shows `secondsOfDay` seconds since midnight, within 12 hours of `time`. The result
     /// and `time` are seconds since 1970.
     func moment(showing secondsOfDay: Int, near time: Double) -> Double {
-        let day = 86_400.0
-        let onFirstDay = Double(secondsOfDay) - offset / .seconds(1)
-        return onFirstDay + ((time - onFirstDay) / day).rounded() * day
+        let secondsPerDay = 86_400.0
+        // Take that time of day on 1 January 1970, and move it by the whole number of days that comes closest.
+        let timeOnEpochDay = Double(secondsOfDay) - offset / .seconds(1)
+        let days = ((time - timeOnEpochDay) / secondsPerDay).rounded()
+        return timeOnEpochDay + days * secondsPerDay
     }
 }

@@ -6,7 +6,7 @@ import WarrenPattern
 /// Decides which problems of a broker are muted: those that the user has muted, and the losses of `lossy_queues`.
 package struct Muting {
     /// The kinds of problem that are muted for a queue in `lossy_queues`, because it is expected to lose messages.
-    private static let ofLossyQueues: Set<Problem.Kind> = [
+    private static let kindsMutedForLossyQueues: Set<Problem.Kind> = [
         .queueFull, .messagesExpire, .messagesDisappear, .noConsumer,
     ]
 
@@ -30,9 +30,11 @@ package struct Muting {
 
     /// Whether the configuration mutes a problem, so that it cannot be unmuted from the console.
     package func isConfigured(_ problem: Problem) -> Bool {
-        Self.ofLossyQueues.contains(problem.kind) && lossyQueues.contains { $0.matches(problem.subject.name) }
+        Self.kindsMutedForLossyQueues.contains(problem.kind)
+            && lossyQueues.contains { $0.matches(problem.subject.name) }
     }
 
+    /// The verdict on the problems of a vhost, or of all vhosts, with the muted problems listed separately.
     package func verdict(_ log: ProblemLog, vhost: String?) -> Verdict {
         Verdict(log, vhost: vhost) { mutedUntil($0) != nil }
     }

@@ -22,20 +22,24 @@ package struct NagiosReport {
         summary = error
     }
 
-    /// - Parameter least: The lowest severity that changes the state; nil if none does. A note counts as a warning.
-    package init(_ check: Check, failingFrom least: Problem.Severity?) {
-        let failingProblems = check.problems(from: least)
-        let obstacle = check.failure?.message ?? check.timeoutMessage
-        state = Self.state(of: check, failingProblems: failingProblems, isComplete: obstacle == nil)
+    /// Creates the report for a check that has run.
+    ///
+    /// - Parameter minSeverity: The lowest severity that changes the state; nil if none does. A note counts as a
+    ///   warning.
+    package init(_ check: Check, failingFrom minSeverity: Problem.Severity?) {
+        let failingProblems = check.problems(from: minSeverity)
+        let whyIncomplete = check.failure?.message ?? check.timeoutMessage
+        state = Self.state(of: check, failingProblems: failingProblems, isComplete: whyIncomplete == nil)
         let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
-        let parts = check.verdict.counts().map(\.text) + [worstSentence, obstacle].compactMap { $0 }
+        let parts = check.verdict.counts().map(\.text) + [worstSentence, whyIncomplete].compactMap { $0 }
         let allClearText = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
         summary = parts.isEmpty ? allClearText : parts.joined(separator: "; ")
         details = check.lines
-        performanceData = Self.performanceData(of: check, isComplete: obstacle == nil)
+        performanceData = Self.performanceData(of: check, isComplete: whyIncomplete == nil)
     }
 
     private static func state(of check: Check, failingProblems: [Verdict.Line], isComplete: Bool) -> State {
+        // A broker that does not answer is critical. One that refuses the user only leaves the check incomplete.
         if let error = check.monitor.status.error, !error.isRefusal { return .critical }
         if failingProblems.contains(where: { $0.severity == .critical }) { return .critical }
         if !failingProblems.isEmpty { return .warning }
@@ -48,6 +52,7 @@ package struct NagiosReport {
         let allProblems = check.problems(from: .info)
         return Problem.Severity.allCases.reversed().map { severity in
             let count = isComplete ? String(allProblems.count { $0.severity == severity }) : "U"
+            // The format is `label=value;warning;critical;minimum`, here without thresholds.
             return "\(severity.word)=\(count);;;0"
         }.joined(separator: " ")
     }
@@ -55,9 +60,9 @@ package struct NagiosReport {
     /// The plugin's output: a status line, followed by the details. Names in it may contain control characters.
     package var lines: [String] {
         // Replace pipes, because Nagios treats whatever follows a pipe as performance data.
-        func plain(_ text: String) -> String { text.replacing("|", with: "¦") }
-        let text = plain(summary.replacing("\n", with: " "))
-        let first = "WARREN \("\(state)".uppercased()) - \(text)"
-        return [performanceData.isEmpty ? first : "\(first) | \(performanceData)"] + details.map(plain)
+        func withoutPipes(_ text: String) -> String { text.replacing("|", with: "¦") }
+        let text = withoutPipes(summary.replacing("\n", with: " "))
+        let statusLine = "WARREN \("\(state)".uppercased()) - \(text)"
+        return [performanceData.isEmpty ? statusLine : "\(statusLine) | \(performanceData)"] + details.map(withoutPipes)
     }
 }

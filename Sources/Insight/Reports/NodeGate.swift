@@ -37,7 +37,8 @@ package struct NodeGate {
     package var isYes: Bool { objections.isEmpty }
     /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it "no", unless that risk is accepted.
     private var answer: String {
-        objections.first.map { $0.answer == .unavailable ? "no" : $0.answer.rawValue } ?? "yes"
+        guard let strongest = objections.first else { return "yes" }
+        return strongest.answer == .unavailable ? "no" : strongest.answer.rawValue
     }
 
     /// Answers the question from a monitor's state and its census of the queues. Muted problems and the chosen virtual
@@ -98,14 +99,16 @@ package struct NodeGate {
             let gate = NodeGate(question, node: node, accepting: risks, state, census: state[census])
             if gate.isYes, state.time >= times.observation { return gate }
             if gate.isOutOfTime(state, times: times) {
+                // Without capabilities, the broker has never answered.
                 guard state.capabilities != nil else {
                     throw state.status.error ?? .timedOut(state.endpoint, after: state.time)
                 }
                 return gate
             }
-            progress(
-                "Observing (\(Figures.wholeAge(state.time)))" + (gate.objections.first.map { ": " + $0.reason } ?? ""))
+            let reason = gate.objections.first.map { ": " + $0.reason } ?? ""
+            progress("Observing (\(Figures.wholeAge(state.time)))" + reason)
         }
+        // The timer never stops by itself, so the loop only gets here if the task is cancelled.
         throw CancellationError()
     }
 

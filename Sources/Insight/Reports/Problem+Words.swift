@@ -6,7 +6,8 @@ extension Problem {
     /// The name of its subject. A user or a virtual host is prefixed with its type, because the name alone would be
     /// unclear.
     package var title: String {
-        ([.user, .vhost].contains(subject.type) ? subject.type.rawValue + " " : "") + subject.title
+        let needsType = subject.type == .user || subject.type == .vhost
+        return needsType ? subject.type.rawValue + " " + subject.title : subject.title
     }
 
     /// The problem's subject and summary without a full stop, such as "orders: no consumer: 12 ready".
@@ -18,7 +19,9 @@ extension Problem {
     /// How long the problem has lasted at the monitor's `time`: "2m", or ">2m" if it began before the earliest
     /// evidence. Nil if its start is unknown and it was seen for less than a second.
     package func age(at time: Duration) -> String? {
-        let age = time - .seconds(min(max(begin, -1e10), 1e10))
+        // Clamp the start, because an absurd value would overflow a `Duration`.
+        let clampedBegin = min(max(begin, -1e10), 1e10)
+        let age = time - .seconds(clampedBegin)
         guard age >= .seconds(1) else { return isBeginKnown ? "now" : nil }
         return (isBeginKnown ? "" : ">") + Figures.wholeAge(age)
     }

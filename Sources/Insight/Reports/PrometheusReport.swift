@@ -53,6 +53,8 @@ package struct PrometheusReport {
             [([], isComplete ? 1 : 0)])
     }
 
+    /// Appends a gauge with its help text and one line for each series, labelled with the broker. A gauge without
+    /// series is left out.
     private mutating func add(_ name: String, _ help: String, _ series: [Series]) {
         guard !series.isEmpty else { return }
         let samples = series.map { labels, value in
@@ -63,6 +65,7 @@ package struct PrometheusReport {
         lines += ["# HELP \(name) \(help)", "# TYPE \(name) gauge"] + samples.uniqued()
     }
 
+    /// Makes a text safe as a label value: replaces control characters, and escapes backslashes and quotation marks.
     private static func escaped(_ value: String) -> String {
         // Escape scalar by scalar, because a quotation mark followed by a combining mark would not match as a
         // `Character`.

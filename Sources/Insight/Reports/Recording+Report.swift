@@ -20,22 +20,24 @@ extension Recording {
         let times = past.moments.map(\.wallClock)
         let firstTime = times.first ?? 0
         let lastTime = times.last ?? 0
-        let start = since.map { clock.moment(showing: $0, near: (firstTime + lastTime) / 2) } ?? -.infinity
-        let end = until.map { clock.moment(showing: $0, near: (firstTime + lastTime) / 2) } ?? .infinity
+        // `since` and `until` have no date, so take the day that puts them closest to the middle of the recording.
+        let middle = (firstTime + lastTime) / 2
+        let start = since.map { clock.moment(showing: $0, near: middle) } ?? -.infinity
+        let end = until.map { clock.moment(showing: $0, near: middle) } ?? .infinity
         guard let firstIndex = times.firstIndex(where: { $0 >= start }),
             let lastIndex = times.lastIndex(where: { $0 <= end }),
             firstIndex <= lastIndex
         else {
             throw RecordingError(
-                description:
-                    "nothing was recorded in that time; the recording is from \(clock.time(firstTime)) to \(clock.time(lastTime))"
+                description: "nothing was recorded in that time; the recording is from \(clock.time(firstTime)) "
+                    + "to \(clock.time(lastTime))"
             )
         }
         let state = past.state(at: lastIndex)
         return Report(
-            recording: self, offset: utcOffset, times: start...max(start, end),
+            recording: self, utcOffset: utcOffset, requestedTimes: start...max(start, end),
             moments: Array(past.moments[firstIndex...lastIndex]),
-            last: state,
+            lastState: state,
             shortNames: ShortNames(state.cluster.nodes.map(\.name))
         ).text
     }
@@ -46,6 +48,7 @@ extension Moment {
     fileprivate var wallClock: Double { state.wallClock + state.time / .seconds(1) }
 }
 
+/// The Markdown text of ``Recording/report(utcOffset:since:until:)``, built section by section.
 private struct Report {
     /// The summary mentions that the broker waited for a node if it waited at least this long.
     private static let minNotableWait: Milliseconds = 1_000
@@ -69,61 +72,78 @@ private struct Report {
     private static let maxListed = 3
 
     let recording: Recording
-    let offset: Duration
+    let utcOffset: Duration
     /// The time range that the user asked for, in seconds since 1970. `moments` has the moments within it.
-    let times: ClosedRange<Double>
+    let requestedTimes: ClosedRange<Double>
     let moments: [Moment]
-    let last: MonitorState
+    /// The full state at the last of `moments`.
+    let lastState: MonitorState
     let shortNames: ShortNames
 
-    private var log: ClusterLog { last.clusterLog }
-    private var clients: ClusterTimeline.Clients? { last.probe?.counts ?? log.clients }
+    private var log: ClusterLog { lastState.clusterLog }
+    /// What became of Warren's own test messages; nil if none were counted.
+    private var clients: ClusterTimeline.Clients? { lastState.probe?.counts ?? log.clients }
 
-    private var events: [LoggedEvent] { recording.events.filter { times.contains($0.time) } }
-    private var unobserved: [ClusterLog.Period] { log.unobserved.filter(isInTime) }
+    private var events: [LoggedEvent] { recording.events.filter { requestedTimes.contains($0.time) } }
+    private var unobserved: [ClusterLog.Period] { log.unobserved.filter(reachesIntoReport) }
 
-    private func isInTime(_ period: ClusterLog.Period) -> Bool { isInTime(until: period.end?.at ?? log.now) }
-    private func isInTime(until end: Double) -> Bool { log.wallClock(at: end) >= times.lowerBound }
+    /// Whether a period ended after the start of the requested time, or still lasts. The upper limit needs no check,
+    /// because the log ends with the last requested moment.
+    private func reachesIntoReport(_ period: ClusterLog.Period) -> Bool {
+        reachesIntoReport(until: period.end?.at ?? log.now)
+    }
+
+    /// Whether something that lasted until `end`, a time of the cluster's log, reaches into the requested time.
+    private func reachesIntoReport(until end: Double) -> Bool { log.wallClock(at: end) >= requestedTimes.lowerBound }
 
     var text: String {
-        let nodes = nodes
-        let queues = queues
-        let lead = longestOutage(nodes, queues).map { [$0] } ?? []
-        return [
+        let absences = allAbsences
+        let outages = queueOutages
+        let headline = longestOutage(absences, outages).map { [$0] } ?? []
+        let bullets = headline + summary(absences, outages) + [scopeSentence]
+        let nodeRows = absences.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }
+        let noOutageText =
+            log.queues.isEmpty ? "Not known: no queue was watched." : "No watched queue was seen to fail."
+        let paragraphs: [String?] = [
             "# Incident on \(escaped(recording.broker))",
-            (lead + summary(nodes, queues) + [scopeSentence]).map { "- " + escaped($0) }.joined(separator: "\n"),
+            bullets.map { "- " + escaped($0) }.joined(separator: "\n"),
             "## Nodes", shortNamesLegend,
-            table(
-                ["Node", "State", "From", "For", "Evidence"],
-                nodes.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }),
+            table(["Node", "State", "From", "For", "Evidence"], nodeRows),
             "## Queues",
             table(
-                ["Queue", "Failure", "Without a leader or node", "Without confirms"], queues.map(\.cells),
-                otherwise: log.queues.isEmpty
-                    ? "Not known: no queue was watched." : "No watched queue was seen to fail."),
-            "## Messages", messages,
+                ["Queue", "Failure", "Without a leader or node", "Without confirms"], outages.map(\.cells),
+                otherwise: noOutageText),
+            "## Messages", messagesSection,
             "## Timeline", table(["Time", "Subject", "What happened"], timelineRows),
-            "## Peaks", table(["Metric", "Peak", "At"], peaks),
-            "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
-        ].compactMap { $0 }.joined(separator: "\n\n")
+            "## Peaks", table(["Metric", "Peak", "At"], peakRows),
+            "## Not measured", notMeasuredSentences.map { "- " + $0 }.joined(separator: "\n"),
+        ]
+        return paragraphs.compactMap { $0 }.joined(separator: "\n\n")
     }
 
     /// Says which broker was watched, and when.
     private var scopeSentence: String {
         // The first event may precede the first moment, because the broker's first answers may have been slow.
         let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
-        let start = max(times.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
-        let end = last.wallClock + last.time / .seconds(1)
-        let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
-        let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
-        return
-            "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
+        let start = max(requestedTimes.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
+        let end = lastState.wallClock + lastState.time / .seconds(1)
+        let localStart = Date(timeIntervalSince1970: start + utcOffset / .seconds(1))
+        let day = localStart.formatted(.iso8601.year().month().day())
+        let product = lastState.capabilities?.productTitle ?? "The broker"
+        return "\(product) was watched on \(day) from \(clock(start)) to \(clock(end)) \(timeZoneName)."
+    }
+
+    /// The reader's time zone, such as "UTC", "UTC+2" or "UTC-3.5".
+    private var timeZoneName: String {
+        guard utcOffset != .zero else { return "UTC" }
+        let hours = utcOffset / .seconds(3_600)
+        return (utcOffset < .zero ? "UTC" : "UTC+") + hours.formatted()
     }
 
     /// Explains the short names of the nodes with an example; nil if the report uses their full names.
     private var shortNamesLegend: String? {
         guard shortNames.isPreferred, let node = log.nodes.first else { return nil }
-        return "Nodes have short names here: \(escaped(node.name)) is \(escaped(node.name, isWhole: true))."
+        return "Nodes have short names here: \(escaped(node.name)) is \(escaped(node.name, keepsFullNames: true))."
     }
 
     private var timelineRows: [[String]] {
@@ -133,29 +153,30 @@ private struct Report {
 
     /// A sentence about the longest outage that affected clients. Nil if there was none, or if an unobserved restart
     /// may have lasted longer, in which case the summary begins with the longest absence of a node.
-    private func longestOutage(_ nodes: [Absence], _ queues: [QueueOutage]) -> String? {
-        guard let longest = (queues.map(\.outage) + probeOutages).max(by: { $0.milliseconds < $1.milliseconds }),
-            !nodes.contains(where: { $0.isUnseenRestart && $0.milliseconds > longest.milliseconds })
-        else { return nil }
-        return "Longest outage: \(longest.words)."
+    private func longestOutage(_ absences: [Absence], _ queues: [QueueOutage]) -> String? {
+        let outages = queues.map(\.outage) + probeOutages
+        guard let longest = outages.max(by: { $0.milliseconds < $1.milliseconds }) else { return nil }
+        let mayMissLongerOutage = absences.contains { $0.isUnseenRestart && $0.milliseconds > longest.milliseconds }
+        guard !mayMissLongerOutage else { return nil }
+        return "Longest outage: \(longest.clause)."
     }
 
     /// The bullet points at the top of the report, short enough to paste into a ticket.
-    private func summary(_ nodes: [Absence], _ queues: [QueueOutage]) -> [String] {
+    private func summary(_ absences: [Absence], _ queues: [QueueOutage]) -> [String] {
         let lines: [[String?]] = [
-            [nodesSentence(nodes), unobservedSentence],
+            [nodesSentence(absences), unobservedSentence],
             [alarmSentence, affectedQueuesSentence(queues)],
             [clients.map(lossSentence), splitBrainSentence, restartAfterPartitionSentence],
-            [last.aftermath.text],
+            [lastState.aftermath.text],
             [remainingProblemsSentence],
         ]
-        return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
+        return lines.map { sentences in sentences.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
     }
 
     /// Says which nodes failed. If none was seen to fail, adds how long the broker waited for one.
-    private func nodesSentence(_ nodes: [Absence]) -> String {
-        let absences = absences(nodes)
-        guard absences.isEmpty else { return listed(absences) + "." }
+    private func nodesSentence(_ absences: [Absence]) -> String {
+        let clauses = nodeClauses(absences)
+        guard clauses.isEmpty else { return listed(clauses) + "." }
         let noFailure = "No node was seen to fail."
         let waitingTime = timeWaitingForUnknownNode
         guard waitingTime >= Self.minNotableWait else { return noFailure }
@@ -202,7 +223,7 @@ private struct Report {
 
     private var remainingProblemsSentence: String? {
         // A queue's problem that is older than the recording is not part of the incident.
-        let remainingProblems = Verdict(last.problems).alarms.map(\.problem).filter {
+        let remainingProblems = Verdict(lastState.problems).alarms.map(\.problem).filter {
             $0.kind.isOfCluster || $0.isBeginKnown
         }
         return remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."
@@ -218,20 +239,23 @@ private struct Report {
         return "Of \(clients.confirmed.counting("confirmed test message")), \(lost) lost."
     }
 
+    /// Joins the first few clauses with semicolons, and says how many more there are.
     private func listed(_ parts: [String]) -> String {
         let rest = parts.count - Self.maxListed
         return parts.prefix(Self.maxListed).joined(separator: "; ") + (rest > 0 ? "; and \(rest.grouped) more" : "")
     }
 
-    /// What happened to each node, the longest absence first. Brief transitions between states appear only in the
-    /// table.
-    private func absences(_ nodes: [Absence]) -> [String] {
-        let knownAbsences = nodes.filter(\.isKnown)
+    /// One clause for each node that was absent, the node with the longest absence first, followed by the nodes that
+    /// joined or were removed. Periods in which a node's state was unknown are left out.
+    private func nodeClauses(_ absences: [Absence]) -> [String] {
+        let knownAbsences = absences.filter(\.isKnown)
         let nodeNames = knownAbsences.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames
         return nodeNames.map { name in absenceClause(knownAbsences.filter { $0.node == name }) } + membershipClauses
     }
 
-    /// Describes the absences of one node, of which there is at least one: the long ones, or else the first.
+    /// Describes the absences of one node, such as "mq-1 was down from 11:02:14.0 for 6.2 s, later paused for 4.0 s,
+    /// and down 2 more times". It names the first few long absences, or the first absence if none was long.
+    /// `nodeAbsences` must not be empty.
     private func absenceClause(_ nodeAbsences: [Absence]) -> String {
         let longAbsences = nodeAbsences.filter(\.isLong)
         let listedAbsences = longAbsences.isEmpty ? [nodeAbsences[0]] : Array(longAbsences.prefix(Self.maxListed))
@@ -239,14 +263,15 @@ private struct Report {
         func hasFirstState(_ absence: Absence) -> Bool { absence.state == firstAbsence.state }
         let unlistedRepeats = nodeAbsences.count(where: hasFirstState) - listedAbsences.count(where: hasFirstState)
         let laterClauses = listedAbsences.dropFirst().map { ", later \($0.state) for \($0.length)" }
-        return firstAbsence.outage.words + laterClauses.joined()
-            + (unlistedRepeats > 0 ? ", and \(firstAbsence.state) \(unlistedRepeats.counting("more time"))" : "")
+        let repeatsClause =
+            unlistedRepeats > 0 ? ", and \(firstAbsence.state) \(unlistedRepeats.counting("more time"))" : ""
+        return firstAbsence.outage.clause + laterClauses.joined() + repeatsClause
     }
 
     /// One clause for each node that joined the cluster or was removed from it.
     private var membershipClauses: [String] {
         let verbs: [ClusterTimeline.Event.Kind: String] = [.removed: "was removed", .joined: "joined"]
-        return log.events.filter { isInTime(until: $0.at) }.compactMap { event in
+        return log.events.filter { reachesIntoReport(until: $0.at) }.compactMap { event in
             verbs[event.kind].map { "\(event.node) \($0) by \(clock(logged: event.at))" }
         }
     }
@@ -254,29 +279,34 @@ private struct Report {
     /// The name of a RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node discards its
     /// own data and takes the other side's.
     private var nodeRestartedAfterPartition: String? {
-        guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
+        guard let broker = lastState.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
         return log.nodes.first { node in
             let states = log.periods(ofNode: node.name).map(\.state)
-            return node.isServing && zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }
+            let wentDownAfterCutOff = zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }
+            return node.isServing && wentDownAfterCutOff
         }?.name
     }
 
-    private func clock(_ seconds: Double) -> String { LocalClock(offset: offset).time(seconds, decimals: 1) }
-    private func clock(_ time: Duration) -> String { clock(last.wallClock + time / .seconds(1)) }
+    /// Formats seconds since 1970 as the reader's time of day.
+    private func clock(_ seconds: Double) -> String { LocalClock(offset: utcOffset).time(seconds, decimals: 1) }
 
+    /// Formats a time of the monitor's clock as the reader's time of day.
+    private func clock(_ time: Duration) -> String { clock(lastState.wallClock + time / .seconds(1)) }
+
+    /// Formats a time of the cluster's log, in milliseconds, as the reader's time of day.
     private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
 
-    /// Escapes the characters that have a meaning in Markdown, and shortens node names if short names are preferred.
-    ///
-    /// - Parameter isWhole: Whether the nodes keep their full names.
-    private func escaped(_ text: String, isWhole: Bool = false) -> String {
-        let shortensNames = shortNames.isPreferred && !isWhole
+    /// Escapes the characters that have a meaning in Markdown. If short names are preferred, it also shortens the names
+    /// of nodes, unless `keepsFullNames` is set.
+    private func escaped(_ text: String, keepsFullNames: Bool = false) -> String {
+        let shortensNames = shortNames.isPreferred && !keepsFullNames
         let plainText = shortensNames ? shortNames.shorten(text) : text
         return plainText.visible.map {
             "\\|<[*`".contains($0) ? "\\\($0)" : String($0)
         }.joined()
     }
 
+    /// A Markdown table without its empty columns, or the text `otherwise` if there are no rows.
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
         guard !rows.isEmpty else { return otherwise }
         let nonEmptyColumns = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
@@ -286,21 +316,27 @@ private struct Report {
     }
 
     /// An outage as a clause, and its length.
-    private typealias Interruption = (words: String, milliseconds: Double)
+    private typealias Interruption = (clause: String, milliseconds: Double)
 
     /// A time during which a node or a link was unhealthy, as text.
     private struct Absence {
+        /// The cells of its row in the table of nodes.
         let node, state, from, length, evidence: String
+        /// Its start on the clock of the cluster's log, and its estimated length. Both are used for sorting.
         let begin, milliseconds: Double
-        let isKnown, isLong: Bool
+        /// Whether the node's state was known during this time.
+        let isKnown: Bool
+        /// Whether it lasted long enough to be named in the summary.
+        let isLong: Bool
+        /// Whether it is a restart that only the node's uptime revealed.
         var isUnseenRestart = false
 
         var outage: Interruption {
-            let words =
+            let clause =
                 isUnseenRestart
                 ? "\(node) restarted \(from), and was down for \(length)"
                 : "\(node) was \(state) from \(from) for \(length)"
-            return (words, milliseconds)
+            return (clause, milliseconds)
         }
     }
 
@@ -312,11 +348,11 @@ private struct Report {
     }
 
     /// The absences of all nodes and links, in the order in which they began.
-    private var nodes: [Absence] {
+    private var allAbsences: [Absence] {
         let linkPeriods = log.linkPeriods.map {
             (name: "The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), period: $0)
         }
-        let observedAbsences = (notableNodePeriods + linkPeriods).filter { isInTime($0.period) }
+        let observedAbsences = (notableNodePeriods + linkPeriods).filter { reachesIntoReport($0.period) }
             .map { absence(of: $0.name, during: $0.period) }
         return (observedAbsences + unseenRestarts).sorted { $0.begin < $1.begin }
     }
@@ -325,10 +361,10 @@ private struct Report {
     /// periods, which are listed under "Not measured".
     private var notableNodePeriods: [(name: String, period: ClusterLog.Period)] {
         let names = Set(log.nodes.map(\.name)).union(log.events.filter { $0.kind == .removed }.map(\.node))
-        let gaps = Set(log.unobserved.map(\.from))
+        let unobservedStarts = Set(log.unobserved.map(\.from))
         func isNotable(_ period: ClusterLog.Period) -> Bool {
             if period.state == .unknown {
-                return !gaps.contains(period.from) && period.minLength >= Self.minNotableUnknown
+                return !unobservedStarts.contains(period.from) && period.minLength >= Self.minNotableUnknown
             }
             return period.state != .starting || period.minLength >= Self.minNotableStart
         }
@@ -337,18 +373,21 @@ private struct Report {
         }
     }
 
+    /// Describes a period in which the node or the link called `name` was unhealthy.
     private func absence(of name: String, during period: ClusterLog.Period) -> Absence {
         let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
+        // Only the period of a node has a state. That of a link is described by its fault.
+        let stateText = period.state?.rawValue ?? (isSlow ? "slow" : "cut")
         return Absence(
-            node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
-            length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
+            node: name, state: stateText, from: startText(of: period),
+            length: lengthText(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
             begin: period.from, milliseconds: period.likelyLength,
             isKnown: period.state != .unknown, isLong: period.minLength >= Self.minLongAbsence)
     }
 
     /// The restarts that only a node's uptime revealed.
     private var unseenRestarts: [Absence] {
-        log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
+        log.events.filter { $0.kind == .restarted && reachesIntoReport(until: $0.at) }.map { restart in
             Absence(
                 node: restart.node, state: "down",
                 from: "between \(clock(logged: restart.earliest)) and \(clock(logged: restart.at))",
@@ -359,16 +398,21 @@ private struct Report {
         }
     }
 
-    private func begin(of period: ClusterLog.Period) -> String {
+    /// The time of day at which a period began, preceded by "before" if it may have begun much earlier.
+    private func startText(of period: ClusterLog.Period) -> String {
         let mayBeMuchEarlier = period.state != .unknown && period.from - period.begin.earliest > Self.maxBeginError
         let isVague = period.isBeginUnknown || mayBeMuchEarlier
         return (isVague ? "before " : "") + clock(logged: period.from)
     }
 
-    private func length(of period: ClusterLog.Period) -> String {
-        let least = period.state == .unknown ? (period.end?.at ?? log.now) - period.from : period.minLength
-        let end = period.end == nil && log.now - period.until < Self.endTolerance ? ", to the end" : ""
-        guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
+    /// How long a period lasted. It is a range if the period is known only from polls, and otherwise a single time. A
+    /// period in which the state was unknown always gets a single time.
+    private func lengthText(of period: ClusterLog.Period) -> String {
+        let isStateUnknown = period.state == .unknown
+        let least = isStateUnknown ? (period.end?.at ?? log.now) - period.from : period.minLength
+        let lastsToEnd = period.end == nil && log.now - period.until < Self.endTolerance
+        let endNote = lastsToEnd ? ", to the end" : ""
+        guard log.isPolled, !isStateUnknown else { return FailoverWords.span(least) + endNote }
         guard least >= Self.minKnownLength || period.maxLength != nil else { return "an unknown time" }
         // If a node's absence has no upper bound, say when the node was next seen running.
         let isUnboundedNodeAbsence = period.maxLength == nil && period.state != nil && period.begin.queue == nil
@@ -376,19 +420,21 @@ private struct Report {
             isUnboundedNodeAbsence && $0.at > period.from && $0.node == period.begin.node && $0.state == .running
         }
         let returnNote = returnEvent.map { " (back by \(clock(logged: $0.at)))" }
-        return FailoverWords.length(least: least, most: period.maxLength) + (returnNote ?? end)
+        return FailoverWords.length(least: least, most: period.maxLength) + (returnNote ?? endNote)
     }
 
     /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
     /// from a state that was recorded shortly after it.
-    private var queues: [QueueOutage] {
-        guard !log.isPolled else { return polledQueues }
+    private var queueOutages: [QueueOutage] {
+        guard !log.isPolled else { return polledQueueOutages }
         let incidents = log.incidents
         return incidents.enumerated().flatMap { number, incident -> [QueueOutage] in
             let nextIncidentStart = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
+            // Follow an incident until the next one begins, its confirms are no longer kept, or the log ends.
             let until = min(nextIncidentStart, incident.at + Incident.repairSpan, log.now + 1)
             let repairEnd = log.repair(after: incident).map { min($0.upperBound, nextIncidentStart) } ?? until
-            guard isInTime(until: repairEnd) else { return [] }
+            // Skip an incident that was over before the requested time.
+            guard reachesIntoReport(until: repairEnd) else { return [] }
             let timeline = failoverTimeline(of: incident, until: until)
             // The outages of the probe's queues are reported in the section on messages.
             let userQueues = timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }
@@ -403,16 +449,19 @@ private struct Report {
         let allMoments = recording.past.moments
         let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0
         let firstIndexOfIncident = allMoments.firstIndex { $0.timeline.now >= incident.at } ?? 0
-        let place = max(lastIndexOfIncident, firstIndexOfIncident)
-        return FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
+        let index = max(lastIndexOfIncident, firstIndexOfIncident)
+        return FailoverTimeline(recording.past.state(at: index).clusterLog, width: 1, incident: incident)
     }
 
+    /// Describes what an incident did to a queue. Its outage is the gap in its confirms if there was one, and otherwise
+    /// the time for which it was down or had no leader.
     private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Double) -> QueueOutage {
         let startTime = clock(logged: incident.at)
         let downTimeText = FailoverWords.downTime(queue, precision: precision)
         let leaderlessText =
             queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : downTimeText ?? Figures.notProvided
-        let span = queue.downTime ?? queue.leaderlessTime
+        let unavailableTime = queue.downTime ?? queue.leaderlessTime
+        let milliseconds = queue.outage.milliseconds ?? unavailableTime?.most ?? unavailableTime?.least ?? 0
         let trouble =
             queue.outage.gap == nil
             ? "was unavailable for \(leaderlessText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
@@ -422,22 +471,22 @@ private struct Report {
                 queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", leaderlessText,
                 queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
             ],
-            outage: (
-                "\(queue.id.name) \(trouble), from \(startTime)",
-                queue.outage.milliseconds ?? span?.most ?? span?.least ?? 0
-            ))
+            outage: ("\(queue.id.name) \(trouble), from \(startTime)", milliseconds))
     }
 
-    private var polledQueues: [QueueOutage] {
+    /// The periods in which polls found a watched queue unavailable, oldest first. The probe's own queues are left out.
+    private var polledQueueOutages: [QueueOutage] {
         let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
-            log.periods(of: queue).filter(isInTime).map { (name: queue.id.name, period: $0) }
+            log.periods(of: queue).filter(reachesIntoReport).map { (name: queue.id.name, period: $0) }
         }
         return periods.sorted { $0.period.from < $1.period.from }.map { name, period in
             QueueOutage(
                 name: name,
-                cells: [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"],
+                cells: [
+                    name, "\(startText(of: period)) on \(period.begin.node)", lengthText(of: period), "not measured",
+                ],
                 outage: (
-                    "\(name) was unavailable from \(begin(of: period)) for \(length(of: period))",
+                    "\(name) was unavailable from \(startText(of: period)) for \(lengthText(of: period))",
                     period.likelyLength
                 ))
         }
@@ -445,30 +494,42 @@ private struct Report {
 
     /// The times in which the probe got no confirms through a node.
     private var probeOutages: [Interruption] {
-        guard let probe = last.probe else { return [] }
-        return probe.nodes.flatMap { node in
-            node.outages.filter { last.wallClock + ($0.to ?? probe.end) / 1_000 >= times.lowerBound }.map { outage in
-                let length = (outage.to ?? probe.end) - outage.from
-                let words =
-                    "the probe got no confirms through \(node.name) for \(FailoverWords.span(length)), from \(clock(Duration(recorded: outage.from)))"
-                return (words, length)
+        guard let probe = lastState.probe else { return [] }
+        var interruptions: [Interruption] = []
+        for node in probe.nodes {
+            for outage in node.outages {
+                let end = outage.to ?? probe.end
+                guard reachesIntoReport(untilProbeTime: end) else { continue }
+                let length = end - outage.from
+                let clause =
+                    "the probe got no confirms through \(node.name) for \(FailoverWords.span(length)), "
+                    + "from \(clock(Duration(recorded: outage.from)))"
+                interruptions.append((clause, length))
             }
         }
+        return interruptions
     }
 
-    private var messages: String {
+    /// Whether an outage of the probe that lasted until `end`, on the monitor's clock, reaches into the requested time.
+    private func reachesIntoReport(untilProbeTime end: Milliseconds) -> Bool {
+        lastState.wallClock + end / 1_000 >= requestedTimes.lowerBound
+    }
+
+    /// Says what became of the test messages, followed by a table of the probe's outages by node and by queue.
+    private var messagesSection: String {
         guard let clients else { return "Not counted: no probe ran." }
         let counts =
             "Of Warren's own messages, \(clients.confirmed.grouped) were confirmed, \(clients.lost.grouped) "
             + "lost and \(clients.duplicated.grouped) delivered twice."
-        guard let probe = last.probe else { return counts }
-        let lines = probe.nodes.map { ("through " + $0.name, $0) } + probe.queues.map { ("in " + $0.name, $0) }
-        let rows = lines.flatMap { name, line in
-            line.outages.filter { last.wallClock + ($0.to ?? probe.end) / 1_000 >= times.lowerBound }.map { outage in
-                let length = FailoverWords.span((outage.to ?? probe.end) - outage.from)
-                return [
-                    name, clock(Duration(recorded: outage.from)), length + (outage.to == nil ? ", to the end" : ""),
-                ]
+        guard let probe = lastState.probe else { return counts }
+        let routes = probe.nodes.map { ("through " + $0.name, $0) } + probe.queues.map { ("in " + $0.name, $0) }
+        var rows: [[String]] = []
+        for (label, route) in routes {
+            for outage in route.outages {
+                let end = outage.to ?? probe.end
+                guard reachesIntoReport(untilProbeTime: end) else { continue }
+                let length = FailoverWords.span(end - outage.from) + (outage.to == nil ? ", to the end" : "")
+                rows.append([label, clock(Duration(recorded: outage.from)), length])
             }
         }
         let overdue = probe.awaited > 0 ? " \(probe.awaited.grouped) were still overdue at the end." : ""
@@ -476,8 +537,9 @@ private struct Report {
             + table(["No confirm", "From", "For"], rows, otherwise: "The probe measured no outage.")
     }
 
-    private var peaks: [[String]] {
-        let figures: [(String, (MonitorState) -> Int?, (Int) -> String)] = [
+    /// One row for each metric that was reported: its name, its highest value, and when it had that value.
+    private var peakRows: [[String]] {
+        let figures: [(name: String, read: (MonitorState) -> Int?, format: (Int) -> String)] = [
             ("Messages ready", { $0.overview.value?.queueTotals.messagesReady?.value }, { $0.grouped }),
             ("Unacknowledged", { $0.overview.value?.queueTotals.messagesUnacknowledged?.value }, { $0.grouped }),
             ("Connections", { $0.overview.value?.objectTotals.connections }, { $0.grouped }),
@@ -491,14 +553,16 @@ private struct Report {
         }
     }
 
-    private var gaps: [String] {
+    /// What the recording cannot tell, as one sentence for each item of the section "Not measured".
+    private var notMeasuredSentences: [String] {
         var gaps = ["What became of the applications' own messages: only their publishers and consumers know."]
-        if let total = last.queues.value?.totalCount, total > last.watched.count {
-            gaps.append("The leaders of \((total - last.watched.count).grouped) queues that were not watched.")
+        if let total = lastState.queues.value?.totalCount, total > lastState.watched.count {
+            gaps.append("The leaders of \((total - lastState.watched.count).grouped) queues that were not watched.")
         }
         if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
-        if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
-        if times.lowerBound.isFinite, clients != nil {
+        if lastState.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
+        let hasRequestedStart = requestedTimes.lowerBound.isFinite
+        if hasRequestedStart, clients != nil {
             gaps.append("The messages of this time alone: the counts include earlier ones.")
         }
         gaps += unobserved.map {
@@ -506,8 +570,9 @@ private struct Report {
                 + "no node answered, or the console was not running."
         }
         gaps += stalePeriodSentences
-        if recording.isCutOff, times.upperBound.isInfinite {
-            gaps.append("Anything after \(clock(last.time)): the file is truncated.")
+        let hasRequestedEnd = !requestedTimes.upperBound.isInfinite
+        if recording.isCutOff, !hasRequestedEnd {
+            gaps.append("Anything after \(clock(lastState.time)): the file is truncated.")
         }
         return gaps
     }
@@ -516,10 +581,10 @@ private struct Report {
     private var stalePeriodSentences: [String] {
         var sentences: [String] = []
         var staleSince: Duration?
-        for (place, moment) in moments.enumerated() {
+        for (index, moment) in moments.enumerated() {
             let isStale = moment.state.status != .live || moment.state.cluster.hasHangingLists
             if isStale, staleSince == nil { staleSince = moment.state.queues.sampledAt ?? moment.state.time }
-            let endsStalePeriod = !isStale || place == moments.count - 1
+            let endsStalePeriod = !isStale || index == moments.count - 1
             guard endsStalePeriod, let start = staleSince.take(),
                 moment.state.time - start > Self.minStaleTime
             else { continue }

@@ -33,8 +33,8 @@ extension RecordingWriter {
             endpoints: endpoints, interval: interval, visible: Self.resources, queues: .fullest(in: vhost),
             diagnosis: diagnosis
         ) { publish.yield($0) }
-        // Polling has its own task so that it outlives the cancellation, after which the probe still deletes its queues
-        // and reports that.
+        // Polling runs in a task of its own, so that it continues after this task is cancelled. The probe then still
+        // has to delete its queues and report that it has done so.
         let polling = Task { await client.run() }
         defer { polling.cancel() }
         defer { close() }
@@ -49,6 +49,8 @@ extension RecordingWriter {
             for await monitor in states {
                 try Self.requireAccess(monitor)
                 if let vhost, !hasFoundVhost { hasFoundVhost = try Self.confirmsVhost(vhost, monitor) }
+                // With many queues, the page has only message counts. After each new count, choose the queues to read
+                // in full.
                 if monitor.counted != nil, monitor.queues.sampledAt != countedAt {
                     countedAt = monitor.queues.sampledAt
                     client.send(.focus(Focus(rows: Self.queuesToRead(monitor))))
@@ -62,6 +64,7 @@ extension RecordingWriter {
         } catch {
             failure = error
         }
+        // Stop the probe and write the last moment, even after a failure.
         await client.probe(nil, named: nil)
         past.finishPendingMoment()
         try add(past, [], of: broker)

@@ -55,10 +55,11 @@ final class AuditedQueue {
         self.kind = kind
         policy = policies.definition(of: info)
         rules = QueueRules(type: type ?? .classic, arguments: info.arguments, policy: policy)
+        // Only quorum queues have a delivery limit, except on LavinMQ, where classic queues have one too.
         let isClassicOnLavinMQ = kind == .classic && broker.product == .lavinMQ
         guard kind == .quorum || isClassicOnLavinMQ else { return }
-        deliveryLimit = rules.deliveryLimit(on: broker).flatMap {
-            $0 < QueueBehaviour.unreachableDeliveryLimit ? $0 : nil
+        if let limit = rules.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
+            deliveryLimit = limit
         }
     }
 

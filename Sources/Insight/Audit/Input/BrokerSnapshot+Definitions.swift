@@ -13,6 +13,7 @@ extension BrokerSnapshot {
         isLive = false
         isVersionAssumed = definitions.rabbitVersion == nil
         let defaultVhost = onlyVhost ?? "/"
+        // The policies come first, because a file does not say which one applies to each queue and exchange.
         readPolicies(definitions, defaultVhost: defaultVhost)
         addOperatorPolicies(definitions, defaultVhost: defaultVhost)
         if let onlyVhost { policies.removeAll { $0.vhost.exact != onlyVhost.exact } }
@@ -23,12 +24,14 @@ extension BrokerSnapshot {
         addShovelBindings(definitions, defaultVhost: defaultVhost)
         readForwarders(definitions, defaultVhost: defaultVhost)
         addStandardExchanges()
+        // The index finds unusable patterns while it matches, so its list is complete only now.
         ignoredPolicies = index.ignoredPolicies
         guard let onlyVhost else { return }
         queues.removeAll { $0.vhost.exact != onlyVhost.exact }
         exchanges.removeAll { $0.vhost.exact != onlyVhost.exact }
     }
 
+    /// Creates the file's queues, each with the type and the policy that the broker would give it.
     private mutating func readQueues(
         _ definitions: BrokerDefinitions, defaultVhost: String, policies index: PolicyIndex
     ) {
@@ -40,6 +43,7 @@ extension BrokerSnapshot {
             queue.durable = declared.durable
             queue.autoDelete = declared.autoDelete
             queue.arguments = declared.arguments
+            // A transient or auto-delete queue can only be classic, whatever its vhost's default type is.
             let mayUseDefaultType = declared.durable && !declared.autoDelete
             let defaultType = mayUseDefaultType ? defaultTypesByVhost[queue.vhost.exact] ?? nil : nil
             let type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? defaultType
@@ -100,6 +104,7 @@ extension BrokerSnapshot {
         }
     }
 
+    /// Adds the operator policies, which a definitions file stores among its parameters.
     private mutating func addOperatorPolicies(_ definitions: BrokerDefinitions, defaultVhost: String) {
         for parameter in definitions.parameters ?? [] where parameter.component == "operator_policy" {
             guard case .object(let fields) = parameter.value, let pattern = fields["pattern"]?.stringValue,

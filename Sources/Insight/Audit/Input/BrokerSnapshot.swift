@@ -53,7 +53,8 @@ package struct BrokerSnapshot: Sendable {
         snapshot.bindings = try await endpoint.bindings(.all(vhost: vhost))
         snapshot.policies = try await endpoint.allPolicies(vhost: vhost)
         snapshot.nodes =
-            try await snapshot.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
+            try await snapshot.readUnlessRefused("Nodes") { () throws(EndpointError) in try await endpoint.nodes() }
+            ?? []
         snapshot.forwarders = try await .read(at: endpoint)
         if let gap = snapshot.forwarders.gap {
             snapshot.gaps.append("Shovels and federation links were not checked: \(gap).")
@@ -76,8 +77,8 @@ package struct BrokerSnapshot: Sendable {
         let closedVhosts = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
         guard closedVhosts.count < vhosts.count else {
-            throw .forbidden(
-                (vhost ?? closedVhosts.first?.name).map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
+            let deniedName = vhost ?? closedVhosts.first?.name
+            throw .forbidden(deniedName.map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
         }
         if let firstClosed = closedVhosts.first {
             let others = closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more"
@@ -86,14 +87,16 @@ package struct BrokerSnapshot: Sendable {
         }
     }
 
+    /// Reads the consumers, the channels and, if necessary, the byte counts that reveal transient messages.
+    /// `holdsMessages` is false if the broker reports that all its queues are empty.
     private mutating func readTraffic(
         _ endpoint: any Inspecting, vhost: String?, holdsMessages: Bool
     ) async throws(EndpointError) {
-        consumers = try await optional("Consumers") { () throws(EndpointError) in
+        consumers = try await readUnlessRefused("Consumers") { () throws(EndpointError) in
             try await endpoint.consumers(vhost: vhost)
         }
         channels =
-            try await optional("Publishers") { () throws(EndpointError) in
+            try await readUnlessRefused("Publishers") { () throws(EndpointError) in
                 try await endpoint.everyChannel(vhost: vhost)
             } ?? []
         if let user = broker.user, !user.has(.monitoring) {
@@ -107,6 +110,7 @@ package struct BrokerSnapshot: Sendable {
         if queues.allSatisfy({ $0.messageBytes == nil }) { try await readByteCounts(endpoint, vhost: vhost) }
     }
 
+    /// Fills in how many bytes each queue holds, and how many of them are persistent.
     private mutating func readByteCounts(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
         let contents = try await endpoint.queueContents(vhost: vhost)
         let contentsByID = Dictionary(contents.map { ($0.id, $0) }) { _, last in last }
@@ -117,14 +121,15 @@ package struct BrokerSnapshot: Sendable {
         }
     }
 
-    /// Reads a list that the audit can do without. If the broker refuses it, that is recorded as a gap.
-    mutating func optional<Value>(
-        _ things: String, _ read: () async throws(EndpointError) -> Value
+    /// Reads a list that the audit can do without. If the broker refuses it, returns nil and records that in ``gaps``
+    /// under `listName`, such as "Nodes".
+    mutating func readUnlessRefused<Value>(
+        _ listName: String, _ read: () async throws(EndpointError) -> Value
     ) async throws(EndpointError) -> Value? {
         do throws(EndpointError) {
             return try await read()
         } catch let error where error.isRefusal {
-            gaps.append("\(things) were not checked: \(error.message).")
+            gaps.append("\(listName) were not checked: \(error.message).")
             return nil
         }
     }

@@ -26,6 +26,7 @@ package struct VhostDefinitions: Sendable {
     package func findings(addedSince before: VhostDefinitions, on broker: EndpointCapabilities) -> [Finding] {
         let earlierSeverities = Dictionary(
             before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
+        // A finding that is new is compared with `.note`, so that notes are never included.
         let newFindings = findings(on: broker).filter { $0.severity > (earlierSeverities[$0.key] ?? .note) }
         return newFindings.sorted { left, right in
             if left.severity != right.severity { return left.severity > right.severity }

@@ -6,7 +6,7 @@ package struct Finding: Hashable, Sendable {
     package let rule: Rule
     /// How likely the loss is.
     package let severity: Severity
-    /// The path that the messages take. Its weak step is the finding's ``subject``, or comes after it.
+    /// The path that the messages take. They are lost at the finding's ``subject``, or at a later step.
     package let path: Path
     /// The object that has the weakness. With the rule it identifies the finding.
     package let subject: Subject

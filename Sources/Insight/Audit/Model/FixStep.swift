@@ -30,8 +30,9 @@ package enum FixStep: Hashable, Sendable {
             let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
             return "Binds \(binding.destination) to \(binding.source)\(key)."
         case .setPolicy(let policy, _):
-            let settings = policy.definition.sorted { $0.key < $1.key }.map { key, value in
-                "\(key)=\(value == "" ? "\"\"" : "\(value)")"
+            let settings = policy.definition.sorted { $0.key < $1.key }.map { key, value -> String in
+                let shownValue = value == "" ? "\"\"" : "\(value)"
+                return "\(key)=\(shownValue)"
             }
             let refuses = policy.definition["overflow"] == "reject-publish"
             return "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
@@ -55,10 +56,11 @@ package enum FixStep: Hashable, Sendable {
     /// Checks that the step is still based on the broker's current policies.
     /// - Throws: `EndpointError.notBegun` if it would undo a policy change that was made after the audit.
     package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
-        guard case .setPolicy(let policy, let seen) = self,
-            Set(try await endpoint.policies(vhost: policy.vhost)) != Set(seen)
-        else { return }
-        throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
+        guard case .setPolicy(let policy, let auditedPolicies) = self else { return }
+        let currentPolicies = try await endpoint.policies(vhost: policy.vhost)
+        guard Set(currentPolicies) == Set(auditedPolicies) else {
+            throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
+        }
     }
 
     /// Sends the request.

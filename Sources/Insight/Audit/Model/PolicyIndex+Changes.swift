@@ -2,7 +2,8 @@ import WarrenManagementModel
 
 extension PolicyIndex {
     /// A step that adds settings to one queue or exchange without affecting other objects. It sets a policy that
-    /// matches only this object, has the highest priority, and repeats the settings of `oldPolicy`.
+    /// matches only this object, has the highest priority, and repeats the settings of the policy named `oldPolicy`.
+    /// `kind` is the new policy's `apply-to`: "queues" or "exchanges".
     func adding(
         _ settings: [String: JSONValue], to id: ObjectID, among kind: String, whosePolicyIs oldPolicy: String?
     ) -> FixStep {

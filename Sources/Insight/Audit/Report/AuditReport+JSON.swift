@@ -4,14 +4,14 @@ package import WarrenManagementModel
 /// The report for programs.
 extension AuditReport {
     package var json: JSONValue {
-        [
+        let queueGrades = grades.sorted { $0.key < $1.key }.map { queue, grade -> JSONValue in
+            ["vhost": .string(queue.vhost), "name": .string(queue.name), "grade": .string(grade.rawValue)]
+        }
+        return [
             "source": .string(source), "product": .string(product), "grade": gradeJSON,
             "findings": .array(findings.map(\.json)), "ignored": .integer(ignored),
             "remarks": .array(remarks.map(JSONValue.string)),
-            "queues": .array(
-                grades.sorted { $0.key < $1.key }.map {
-                    ["vhost": .string($0.vhost), "name": .string($0.name), "grade": .string($1.rawValue)]
-                }),
+            "queues": .array(queueGrades),
         ]
     }
 
@@ -53,8 +53,8 @@ extension AuditReport {
         ]
     }
 
-    /// In a message, braces denote placeholders and square brackets denote links (SARIF 2.1.0 §3.11.5, §3.11.6), so
-    /// they are escaped.
+    /// A SARIF message with this text. Braces and square brackets are escaped, because they would denote placeholders
+    /// and links (SARIF 2.1.0 §3.11.5, §3.11.6).
     private static func message(_ text: String) -> JSONValue {
         let escapes = [("\\", "\\\\"), ("[", "\\["), ("]", "\\]"), ("{", "{{"), ("}", "}}")]
         var escapedText = text

@@ -4,6 +4,7 @@ import WarrenManagementModel
 /// The report for people. Names appear as the broker has them, so the caller must replace control characters in each
 /// line.
 extension AuditReport {
+    /// What was audited, such as "definitions.json, read as RabbitMQ 4.3: 12 queues".
     private var headline: String {
         "\(source), \(isLive ? "" : "read as ")\(product): \(queueCount.counting("queue"))"
     }
@@ -34,7 +35,8 @@ extension AuditReport {
         for (grade, queues) in queuesByGrade {
             lines.append("    \(grade.rawValue)  \(queues.map(displayName).joined(separator: ", "))")
         }
-        return lines + (remarks.isEmpty ? [] : [""] + remarks) + ["", verdict]
+        if !remarks.isEmpty { lines += [""] + remarks }
+        return lines + ["", verdict]
     }
 
     /// The lines of a Markdown document.

@@ -37,6 +37,7 @@ package struct AuditReport: Sendable {
         product = snapshot.broker.productTitle
         isLive = snapshot.isLive
         ignored = allFindings.count - keptFindings.count
+        // A policy whose pattern cannot be evaluated may be noticed both while a file is read and during the audit.
         let alreadyLeftOut = Set(snapshot.ignoredPolicies.map(\.policy))
         let ignoredPolicies =
             snapshot.ignoredPolicies + auditor.policies.ignoredPolicies.filter { !alreadyLeftOut.contains($0.policy) }
@@ -49,12 +50,12 @@ package struct AuditReport: Sendable {
         self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
     }
 
+    /// Grades each audited queue by the findings that name it, except for the queues in `ungradedVhosts`.
     private static func gradeQueues(
         of auditor: Auditor, by findings: [Finding], skippingVhosts ungradedVhosts: Set<String>
     ) -> [QueueID: Grade] {
-        var findingsByQueue = auditor.queuesByID.mapValues { _ in [Finding]() }.filter {
-            !ungradedVhosts.contains($0.key.vhost)
-        }
+        var findingsByQueue: [QueueID: [Finding]] = [:]
+        for queue in auditor.queuesByID.keys where !ungradedVhosts.contains(queue.vhost) { findingsByQueue[queue] = [] }
         for finding in findings { for queue in finding.queues { findingsByQueue[queue]?.append(finding) } }
         return findingsByQueue.mapValues(Grade.init)
     }
@@ -93,11 +94,16 @@ package struct AuditReport: Sendable {
     /// The queues of each grade that occurs, the worst grade first.
     package var queuesByGrade: [(grade: Grade, queues: [QueueID])] {
         let groups = Dictionary(grouping: grades.keys) { grades[$0] }
-        return Grade.allCases.reversed().compactMap { grade in groups[grade].map { (grade, $0.sorted()) } }
+        return Grade.allCases.reversed().compactMap { grade in
+            guard let queues = groups[grade] else { return nil }
+            return (grade: grade, queues: queues.sorted())
+        }
     }
 
     /// Whether names need their vhost to be told apart.
     package var hasSeveralVhosts: Bool {
-        Set(grades.keys.map(\.vhost) + findings.map(\.subject.id.vhost)).subtracting([""]).count > 1
+        let vhosts = Set(grades.keys.map(\.vhost) + findings.map(\.subject.id.vhost))
+        // The empty name is not a vhost. It is used for objects that have none, such as nodes.
+        return vhosts.subtracting([""]).count > 1
     }
 }

@@ -10,9 +10,8 @@ extension Auditor {
             ObjectID(vhost: $0.vhost ?? "", name: Self.clientName($0.connectionDetails, user: $0.user))
         }
         return channelsByClient.flatMap { client, channels in
-            [noConfirmsFinding(for: client, channels), unroutableDroppedFinding(for: client, channels)].compactMap {
-                $0
-            }
+            [noConfirmsFinding(for: client, channels), unroutableDroppedFinding(for: client, channels)]
+                .compactMap { $0 }
         }
     }
 
@@ -28,6 +27,8 @@ extension Auditor {
             remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again.")
     }
 
+    /// A finding if the broker has dropped messages of this client as unroutable. It is only a warning if the broker's
+    /// counter may include messages that did arrive.
     private func unroutableDroppedFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
         let droppedCount = Self.total(of: \.dropUnroutable, in: channels)
         guard droppedCount > 0 else { return nil }
@@ -40,6 +41,7 @@ extension Auditor {
             remedy: "Publish with mandatory and handle the returns, or add an alternate exchange.")
     }
 
+    /// A finding whose path leads from the client to `end`. The loss is marked at the client, unless `end` is marked.
     private func publisherFinding(
         _ rule: Rule, _ severity: Severity, _ client: ObjectID, to end: Path.Step, loss: String, remedy: String
     ) -> Finding {
@@ -49,6 +51,7 @@ extension Auditor {
             subject: Finding.Subject(kind: .publisher, id: client), loss: loss, remedy: remedy)
     }
 
+    /// The sum of one message counter over the channels; 0 if none of them reports it.
     private static func total(of counter: (MessageStats) -> Measured?, in channels: [ChannelInfo]) -> Int {
         channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
     }
@@ -64,12 +67,14 @@ extension Auditor {
         return mayReply ? "direct replies" : nil
     }
 
+    /// The findings about a queue's consumers: automatic acks, and a missing prefetch.
     func consumerFindings(for queue: AuditedQueue) -> [Finding] {
         // Streams are skipped, because they keep their messages after a delivery.
         guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
         // Skip the consumers of shovels and federation links that run inside the broker, which have no peer address.
-        // The forwarding rules check those by their definitions.
-        if snapshot.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
+        // The forwarding rules check those by their definitions. AMQP 1.0 links have no address either, but are kept.
+        let mayBeReadByForwarder = snapshot.forwarders.all.contains { $0.consumes(queue.id) || $0.source == nil }
+        if mayBeReadByForwarder {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
         return [autoAckFinding(for: queue, queueConsumers), noPrefetchFinding(for: queue, queueConsumers)].compactMap {

@@ -27,7 +27,9 @@ extension Auditor {
         guard let name = queue.deadLetterExchange else { return nil }
         let exchange = ObjectID(vhost: queue.id.vhost, name: name)
         guard routing.hasExchange(exchange) else { return missingExchangeFinding(exchange, of: queue) }
-        return routes.first { $0.queues == [] }.map { unroutableFinding($0, exchange, of: queue) }
+        // A route whose queues are unknown (nil) may work, so only an empty list counts.
+        guard let deadEndRoute = routes.first(where: { $0.queues == [] }) else { return nil }
+        return unroutableFinding(deadEndRoute, exchange, of: queue)
     }
 
     /// The findings about a queue's dead letters. `findings` has the findings about each queue's own settings.
@@ -35,6 +37,7 @@ extension Auditor {
         for queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
         guard let queueRoutes = routes[queue.id] else { return [] }
+        // If dead letters are lost at a dead end or in a cycle, the lesser risks are not reported as well.
         if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycleFinding(from: queue, routes: routes) {
             return [finding]
         }
@@ -56,7 +59,7 @@ extension Auditor {
 
     /// What happens to dead letters that reach no queue, and how severe that is. The severity is lower when a file is
     /// audited, because clients may declare the missing objects at run time.
-    private func fate(in queue: AuditedQueue) -> (severity: Severity, words: String) {
+    private func fate(in queue: AuditedQueue) -> (severity: Severity, description: String) {
         if queue.keepsDeadLetters {
             return (.warning, "\(deadLetterDescription(of: queue)) pile up in the queue, where no consumer gets them")
         }
@@ -68,29 +71,30 @@ extension Auditor {
     }
 
     private func missingExchangeFinding(_ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
-        let (severity, words) = fate(in: queue)
+        let (severity, outcome) = fate(in: queue)
+        let reason = snapshot.isLive ? "does not exist" : "is not in the file"
         return finding(
             .deadLetterMissing, severity, queue, behind: [step(to: exchange.name, isWeak: true)],
-            loss:
-                "\(words): the exchange \(exchange.name) \(snapshot.isLive ? "does not exist" : "is not in the file").",
+            loss: "\(outcome): the exchange \(exchange.name) \(reason).",
             remedy: "Declare the exchange and bind a queue to it.",
             changes: [.declareFanout(exchange)]
                 + addingSafeQueue(named: exchange.name + ".dead-letters", behind: exchange))
     }
 
+    /// The finding for a dead-letter exchange that exists, but sends the dead letters of `route` to no queue.
     private func unroutableFinding(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
-        let (severity, words) = fate(in: queue)
+        let (severity, outcome) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
         // A fanout exchange ignores the routing key, so the finding does not mention it.
         let key = type == "fanout" ? "" : route.key
-        let via = key ?? ""
-        let steps = [step(to: exchange.name), Path.Step(.end, "no queue", via: via, isWeak: true)]
+        let shownKey = key ?? ""
+        let steps = [step(to: exchange.name), Path.Step(.end, "no queue", via: shownKey, isWeak: true)]
         let isDefaultExchange = exchange.name.isEmpty
         if isDefaultExchange {
             // No fix declares the missing queue, because its client's own declaration could then be refused.
             return finding(
                 .deadLetterUnroutable, severity, queue, behind: steps,
-                loss: "\(words): " + "there is no queue \(via).",
+                loss: "\(outcome): there is no queue \(shownKey).",
                 remedy: "Declare that queue, or set dead-letter-routing-key to the name of another one.")
         }
         func changes() -> [FixStep] {
@@ -99,16 +103,17 @@ extension Auditor {
             guard let bindingKey = key ?? catchAllKey else { return [] }
             return addingSafeQueue(named: queue.name + ".dead-letters", behind: exchange, key: bindingKey)
         }
+        let keyClause = shownKey.isEmpty ? "" : " for the key \(shownKey)"
         return finding(
             .deadLetterUnroutable, severity, queue, behind: steps,
-            loss: "\(words): "
-                + "\(exchange.name) has no binding to a queue\(via.isEmpty ? "" : " for the key \(via)").",
-            remedy: "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
+            loss: "\(outcome): \(exchange.name) has no binding to a queue\(keyClause).",
+            remedy: "Bind a queue to \(exchange.name)\(shownKey.isEmpty ? "" : " with that key").",
             changes: changes())
     }
 
-    /// Finds a dead-letter cycle. The broker does not dead-letter a message into a queue that has dead-lettered it
-    /// before, unless a consumer has rejected it since.
+    /// Follows dead letters from queue to queue, and returns a finding if they come back to `start` without being
+    /// rejected. They are then lost, because the broker does not dead-letter a message into a queue that has
+    /// dead-lettered it before, unless a consumer has rejected it since.
     private func cycleFinding(from start: AuditedQueue, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
         var queue = start
         var steps = [Path.Step]()
@@ -131,23 +136,24 @@ extension Auditor {
         return nil
     }
 
+    /// The finding for a cycle along `steps`, in which `lastQueue` dead-letters back into `start`.
     private func cycleFinding(from start: AuditedQueue, through steps: [Path.Step], lastQueue: AuditedQueue) -> Finding
     {
-        let isByLimit = start.messageTTL == nil && !start.dropsHead
+        let isCausedByDeliveryLimit = start.messageTTL == nil && !start.dropsHead
         let cause =
             if let ttl = start.messageTTL {
                 "waits longer than \(ttl.asDuration)"
-            } else if isByLimit {
+            } else if isCausedByDeliveryLimit {
                 "fails more than \((start.deliveryLimit ?? 0).counting("time"))"
             } else {
                 "is pushed out of the full queue"
             }
-        let isHeld = lastQueue.keepsDeadLetters && snapshot.broker.product == .rabbitMQ
-        let isByDefaultLimit = isByLimit && !start.hasSetting("delivery-limit")
+        let staysInLastQueue = lastQueue.keepsDeadLetters && snapshot.broker.product == .rabbitMQ
+        let isCausedByDefaultLimit = isCausedByDeliveryLimit && !start.hasSetting("delivery-limit")
         return finding(
-            .deadLetterCycle, isByDefaultLimit ? .note : .warning, start, behind: steps,
+            .deadLetterCycle, isCausedByDefaultLimit ? .note : .warning, start, behind: steps,
             loss: "A message that \(cause) would come back to this queue without a rejection, so the broker "
-                + (isHeld ? "never delivers it again." : "drops it."),
+                + (staysInLastQueue ? "never delivers it again." : "drops it."),
             remedy: "Route such messages to a queue without a dead-letter exchange.")
     }
 
@@ -182,8 +188,9 @@ extension Auditor {
             if let weakness = Self.weaknesses[finding.rule] { return weakness }
         }
         // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once.
-        let refuses = target.limitsLength && target.refusesWhenFull && !source.keepsDeadLetters && target !== source
-        return refuses ? "is full" : nil
+        let losesWhenFull =
+            target.limitsLength && target.refusesWhenFull && !source.keepsDeadLetters && target !== source
+        return losesWhenFull ? "is full" : nil
     }
 
     /// For each rule, the event in which a queue with that finding loses the dead letters that it holds.
@@ -192,6 +199,8 @@ extension Auditor {
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
     ]
 
+    /// A finding if a quorum queue dead-letters without waiting for a confirm. It is a warning if the queue asks for
+    /// at-least-once but does not get it, and otherwise a note.
     private func atMostOnceFinding(_ queue: AuditedQueue) -> Finding? {
         guard queue.kind == .quorum, !queue.keepsDeadLetters, let exchange = queue.deadLetterExchange else {
             return nil

@@ -14,7 +14,8 @@ extension Auditor {
             return ObjectID(vhost: id.vhost, name: name)
         }
         let fallbackExchanges = Set(deadLetterExchanges + alternateExchanges)
-        return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
+        let namedExchanges = routing.exchanges.values.filter { !$0.info.name.isEmpty }
+        return namedExchanges.flatMap { exchange in
             [
                 brokenAlternateFinding(for: exchange),
                 fallbackExchanges.contains(exchange.info.id) ? nil : unboundFinding(exchange),
@@ -24,6 +25,8 @@ extension Auditor {
         }
     }
 
+    /// A finding whose path begins at the exchange and continues with the steps `behind` it. The loss is marked at the
+    /// exchange, unless one of those steps is marked.
     private func finding(
         _ rule: Rule, _ severity: Severity, _ exchange: ExchangeInfo, behind: [Path.Step], loss: String, remedy: String,
         changes: [FixStep] = [], queues: [QueueID] = []
@@ -35,24 +38,26 @@ extension Auditor {
             changes: fixIfOfferable(changes), queues: queues)
     }
 
+    /// A finding if an exchange has no alternate exchange, and leads to no queue with any routing key.
     private func unboundFinding(_ exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         guard exchange.alternate == nil, reachableQueues(from: info.id, key: nil) == [] else { return nil }
-        let isUsed = trafficShowsLoss(at: info)
+        let isLosingMessages = trafficShowsLoss(at: info)
         // The standard `amq.*` exchanges and internal exchanges are often left unbound, so they are reported only if
         // messages are being lost there.
         let isExempt = info.name.hasPrefix("amq.") || info.internal == true
-        guard isUsed || !isExempt else { return nil }
+        guard isLosingMessages || !isExempt else { return nil }
+        let opening = isLosingMessages ? "Clients publish here, and" : "Until a queue is bound,"
         return finding(
-            .unboundExchange, isUsed ? .warning : .note, info, behind: [Path.Step(.end, "no queue", isWeak: true)],
-            loss: "\(isUsed ? "Clients publish here, and every" : "Until a queue is bound, every") message without "
-                + "mandatory is confirmed and dropped.",
+            .unboundExchange, isLosingMessages ? .warning : .note, info,
+            behind: [Path.Step(.end, "no queue", isWeak: true)],
+            loss: "\(opening) every message without mandatory is confirmed and dropped.",
             remedy: "Bind a queue, or add an alternate exchange.",
             changes: addingAlternate(to: info))
     }
 
-    /// Whether clients publish to an exchange that has no bindings. Bindings may come and go with subscribers, so only
-    /// traffic proves that messages are lost.
+    /// Whether the counters of an unbound exchange show that messages are being dropped. Bindings may come and go with
+    /// subscribers, so past publishes prove a loss only if the exchange has never routed a message.
     private func trafficShowsLoss(at info: ExchangeInfo) -> Bool {
         let hasReceived = (info.publishIn?.value ?? 0) > 0
         let isReceiving = (info.publishIn?.rate ?? 0) > 0
@@ -68,11 +73,11 @@ extension Auditor {
         let policyStep = policies.adding(
             ["alternate-exchange": .string(newAlternate.name)], to: info.id, among: "exchanges",
             whosePolicyIs: info.policy)
-        return [.declareFanout(newAlternate)] + addingSafeQueue(named: newAlternate.name, behind: newAlternate) + [
-            policyStep
-        ]
+        let queueAndBinding = addingSafeQueue(named: newAlternate.name, behind: newAlternate)
+        return [.declareFanout(newAlternate)] + queueAndBinding + [policyStep]
     }
 
+    /// A finding if the exchange names an alternate exchange that is missing or leads to no queue.
     private func brokenAlternateFinding(for exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         // A policy that matches all exchanges also sets an alternate on the alternate exchange itself and on unused
@@ -109,6 +114,7 @@ extension Auditor {
         return type == "fanout" || type == "topic" ? queueAndBinding : []
     }
 
+    /// A finding if a transient exchange is bound to durable queues, which would lose those bindings in a restart.
     private func transientFinding(_ exchange: RoutingExchange) -> Finding? {
         guard exchange.info.durable == false else { return nil }
         let durableBindings = exchange.bindings.filter {

@@ -8,6 +8,7 @@ extension Auditor {
     /// it.
     var forwarderFindings: [Finding] {
         let forwarders = snapshot.forwarders
+        // If the broker does not list its federation links, derive them from the policies of its exchanges.
         let links =
             forwarders.links
             ?? snapshot.exchanges.flatMap {
@@ -25,6 +26,7 @@ extension Auditor {
         return findings.uniqued(on: \.key)
     }
 
+    /// A finding whose path leads from the forwarder's source to its destination, with the loss marked in between.
     private func finding(_ rule: Rule, _ severity: Severity, _ forwarder: Forwarder, loss: String, remedy: String)
         -> Finding
     {
@@ -38,6 +40,7 @@ extension Auditor {
             subject: Finding.Subject(kind: kind, id: forwarder.id), loss: loss, remedy: remedy)
     }
 
+    /// A finding if a shovel publishes to this broker, and its messages are known to reach no queue.
     private func missingTargetFinding(_ shovel: Forwarder) -> Finding? {
         guard shovel.kind == .shovel, let end = shovel.destination, let route = routing.route(of: shovel),
             route.isComplete, route.queues.isEmpty
@@ -67,6 +70,7 @@ extension Auditor {
             remedy: "Set its ack-mode to on-confirm.")
     }
 
+    /// A finding if the messages that wait for a shovel or a federation link are deleted when it restarts.
     private func deletedBacklogFinding(for forwarder: Forwarder) -> Finding? {
         guard snapshot.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
         if forwarder.kind == .shovel {

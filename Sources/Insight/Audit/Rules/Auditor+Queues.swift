@@ -20,6 +20,7 @@ extension Auditor {
                 + "refuses transient queues that are not exclusive, unless it is configured to permit them.")
     }
 
+    /// A finding if a durable classic queue holds bytes that are not persistent.
     private func transientMessagesFinding(for queue: AuditedQueue) -> Finding? {
         // Compare byte counts rather than `messages` and `messages_persistent`. RabbitMQ keeps those two in different
         // tables that may be updated at different times, whereas both byte counts are in the same table.
@@ -71,6 +72,8 @@ extension Auditor {
         ].compactMap { $0 }
     }
 
+    /// A finding if the queue drops its oldest messages when it is full. `holdsDeadLetters` is whether other queues
+    /// dead-letter into it.
     private func dropHeadFinding(for queue: AuditedQueue, holdsDeadLetters: Bool) -> Finding? {
         guard queue.dropsHead else { return nil }
         let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
@@ -132,6 +135,8 @@ extension Auditor {
         ]
     }
 
+    /// A finding if the queue drops messages at a delivery limit. The remedy is a dead-letter exchange, unless
+    /// `sources` dead-letter into this queue: then it is to lift the limit.
     private func deliveryLimitFinding(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
         let isDefault = !queue.hasSetting("delivery-limit")
@@ -166,7 +171,8 @@ extension Auditor {
     private func lossOnArrival(from sources: [AuditedQueue], overLimit limit: Int) -> String? {
         // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
         let keepsCount = snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
-        let sourceOverLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }
+        guard keepsCount else { return nil }
+        let sourceOverLimit = sources.first { ($0.deliveryLimit ?? -1) >= limit }
         return sourceOverLimit.map {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
                 + "It is dropped as soon as a client puts it back, even one that only browses."
@@ -181,6 +187,7 @@ extension Auditor {
     /// Explains why a queue has no dead-letter exchange although a policy that sets one matches it, and how to fix
     /// that. Returns nil if there is no such policy.
     func deadLetterConflict(of queue: AuditedQueue) -> String? {
+        // `ignoredPolicy` has only the dead-letter keys, so look up the original for its other settings.
         guard let ignoredPolicy = deadLetterPolicy(of: queue),
             let completePolicy = snapshot.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })
         else { return nil }
@@ -191,9 +198,9 @@ extension Auditor {
             return
                 "\(opening) a policy with \(unsupportedSettings.joined(separator: ", ")) does not apply to a \(queue.kind.rawValue) queue. Give the queue a policy without that."
         }
-        return queue.info.policy.map {
-            "\(opening) only one policy applies to a queue, and \($0) wins. Put the settings of both into one policy."
-        }
+        guard let winner = queue.info.policy else { return nil }
+        return "\(opening) only one policy applies to a queue, and \(winner) wins. "
+            + "Put the settings of both into one policy."
     }
 
     /// The changes that give a queue a dead-letter exchange. If a policy that matches the queue but is not in effect
@@ -203,6 +210,7 @@ extension Auditor {
         if let ignoredPolicy = deadLetterPolicy(of: queue) {
             return addingPolicySettings(ignoredPolicy.definition, to: queue)
         }
+        // The default exchange routes by the target's name, and a policy cannot override a key that is an argument.
         guard !queue.hasArgument("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
         var settings: [String: JSONValue] = [

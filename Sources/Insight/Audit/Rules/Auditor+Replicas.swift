@@ -5,35 +5,37 @@ extension Auditor {
     /// The smallest group that survives the loss of one member.
     private static let safeMembers = 3
 
+    /// The findings about a durable queue's copies: that it is down now, or what the failure of a node would cost.
     func replicaFindings(for queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [] }
         let memberCount = queue.info.members?.count ?? 0
-        let onlineCount = queue.info.online?.count
-        let hasMajority = memberCount == 0 || (onlineCount ?? memberCount) * 2 > memberCount
-        guard hasMajority, !["down", "crashed", "stopped", "minority"].contains(queue.info.state) else {
-            return [queueDownFinding(queue)]
-        }
+        let onlineCount = queue.info.online?.count ?? memberCount
+        let hasLostMajority = memberCount > 0 && onlineCount * 2 <= memberCount
+        let isReportedDown = ["down", "crashed", "stopped", "minority"].contains(queue.info.state)
+        if hasLostMajority || isReportedDown { return [queueDownFinding(queue)] }
         return queue.kind == .classic ? mirrorFindings(for: queue) : [membershipFinding(for: queue)].compactMap { $0 }
     }
 
     private func queueDownFinding(_ queue: AuditedQueue) -> Finding {
-        let offlineMembers = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
-        let names = (offlineMembers ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
+        let offlineMembers = queue.info.members?.filter { queue.info.online?.contains($0) == false }
+        // A classic queue has no members, so its home node is named instead.
+        let nodesToStart = offlineMembers?.joined(separator: ", ") ?? queue.info.node ?? ""
         return finding(
             .queueDown, .critical, queue,
             loss: queue.kind == .classic
                 ? "The queue is down: what is published to it now is lost, unless the publisher sends it again."
                 : "The queue has no majority and confirms nothing: publishers that do not wait for confirms lose messages.",
-            remedy: names.isEmpty ? "Look at the logs of its nodes." : "Start \(names).")
+            remedy: nodesToStart.isEmpty ? "Look at the logs of its nodes." : "Start \(nodesToStart).")
     }
 
+    /// A finding if a quorum queue or stream has only one member, or would lose its majority with one more failure.
     private func membershipFinding(for queue: AuditedQueue) -> Finding? {
         guard let memberCount = memberCount(of: queue), memberCount > 0 else { return nil }
         let members = queue.info.members ?? []
         let offlineMembers = members.filter { queue.info.online?.contains($0) == false }
         let additions = offlineMembers.isEmpty ? addingMembers(to: queue, memberCount: memberCount) : []
-        let growthAdvice =
-            "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
+        let addCommand = queue.kind == .quorum ? "rabbitmq-queues add_member" : "rabbitmq-streams add_replica"
+        let growthAdvice = "Give it three members on three nodes (\(addCommand))."
         if memberCount == 1 {
             // On a single node, a queue cannot have more than one member.
             guard nodes.count != 1 else { return nil }
@@ -71,6 +73,7 @@ extension Auditor {
         return candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) }
     }
 
+    /// The findings about a classic queue: that it has only one copy, or that its mirrors cannot be relied on.
     private func mirrorFindings(for queue: AuditedQueue) -> [Finding] {
         // The mirroring policies of a definitions file always count, because the file may be imported into a release
         // that supports mirrored queues.
@@ -109,6 +112,7 @@ extension Auditor {
         return (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
     }
 
+    /// A finding if new mirrors are not synchronised automatically, although such a mirror may become the leader.
     private func manualSyncFinding(for queue: AuditedQueue) -> Finding? {
         guard promotesUnsynchronisedMirror(of: queue), queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1
         else { return nil }

@@ -22,6 +22,7 @@ struct Auditor {
     /// The names of the nodes. If the user may not list them, these are the nodes that the queues mention.
     let nodes: [String]
 
+    /// Builds the indexes that the rules share. The rules themselves run in ``findings``.
     init(_ snapshot: BrokerSnapshot) {
         self.snapshot = snapshot
         let policies = PolicyIndex(snapshot.policies, on: snapshot.broker)
@@ -65,6 +66,7 @@ struct Auditor {
     /// All findings, in no special order.
     var findings: [Finding] {
         let (routes, sources) = deadLetterGraph
+        // Check every queue's own settings first, because the dead-letter rules need the findings of the target queues.
         var findingsByQueue: [QueueID: [Finding]] = [:]
         for queue in queues {
             findingsByQueue[queue.id] =
@@ -81,23 +83,27 @@ struct Auditor {
         return allFindings
     }
 
-    /// A finding about a queue. The queue itself is the weak step, unless steps `behind` it are given.
+    /// A finding about a queue. Its path leads from the exchange of the queue's first binding to the queue, and on to
+    /// the steps `behind` it. Without such steps, the loss is marked at the queue, and the path ends at its consumers.
     func finding(
         _ rule: Rule, _ severity: Severity, _ queue: AuditedQueue, behind: [Path.Step]? = nil, loss: String,
         remedy: String, changes: @autoclosure () -> [FixStep] = []
     ) -> Finding {
         let consumerCount = consumers[queue.id]?.count ?? 0
         let consumerStep = Path.Step(.end, consumerCount == 0 ? "no consumer" : consumerCount.counting("consumer"))
-        let end = snapshot.consumers == nil ? [] : [consumerStep]
+        let defaultEnd = snapshot.consumers == nil ? [] : [consumerStep]
         let bindings = routing.bindingsToQueue[queue.id] ?? []
         var via = bindings.first?.routingKey ?? ""
-        if bindings.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((bindings.count - 1).counting("more binding"))" }
+        if bindings.count > 1 {
+            if !via.isEmpty { via += ", " }
+            via += (bindings.count - 1).counting("more binding")
+        }
         let steps = [
             Path.Step(.exchange, bindings.first?.source ?? ""),
             Path.Step(.queue, queue.name, via: via, isWeak: behind == nil),
         ]
         return Finding(
-            rule: rule, severity: severity, path: Path(steps + (behind ?? end)),
+            rule: rule, severity: severity, path: Path(steps + (behind ?? defaultEnd)),
             subject: Finding.Subject(kind: .queue, id: queue.id), loss: loss, remedy: remedy,
             changes: fixIfOfferable(changes()), queues: [queue.id])
     }
@@ -126,6 +132,8 @@ struct Auditor {
         return existing.type == "fanout" && existing.durable == true && existing.autoDelete != true
     }
 
+    /// Predicts whether the broker would accept a step: its names must be valid and not reserved, and what it declares
+    /// must not clash with an existing object.
     private func wouldBrokerAccept(_ change: FixStep) -> Bool {
         switch change {
         case .declareQueue(let id, _):
@@ -167,6 +175,7 @@ struct Auditor {
         let isQuorum = snapshot.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
         if snapshot.broker.product == .rabbitMQ, isQuorum {
+            // Otherwise RabbitMQ 4's default delivery limit could drop the messages that this queue is meant to keep.
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
@@ -180,7 +189,7 @@ struct Auditor {
         ]
     }
 
-    /// The changes that bind a new queue to an exchange.
+    /// The steps that declare a queue as ``addingSafeQueue(_:)`` does, and bind it to `exchange` with `key`.
     func addingSafeQueue(named name: String, behind exchange: ObjectID, key: String = "") -> [FixStep] {
         addingSafeQueue(QueueID(vhost: exchange.vhost, name: name))
             + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]

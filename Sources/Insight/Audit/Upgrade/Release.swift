@@ -91,7 +91,8 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     /// The releases that Warren has rules for, the oldest first.
     package static let targets = table.map(\.release)
 
-    /// The fewest supported steps to a later release; empty if there is no such path.
+    /// The releases to install, in order, to get to `goal` in the fewest supported steps. The list stops short of
+    /// `goal`, and may be empty, if no supported path leads there.
     func steps(to goal: Release) -> [Release] {
         let reachableInOneStep = Self.table.filter { $0.oldestSource <= self && self < $0.release }
         guard let next = reachableInOneStep.last(where: { $0.release <= goal })?.release else { return [] }

@@ -10,15 +10,17 @@ extension UpgradeChecklist {
 
     /// The lines of plain text.
     package var text: [String] {
-        var lines = ["Upgrade checklist for \(source): \(title)"] + (path.map { [$0] } ?? [])
+        var lines = ["Upgrade checklist for \(source): \(title)"]
+        if let path { lines.append(path) }
         for (number, rule) in rules.enumerated() {
-            let words = rule.explanation
+            let explanation = rule.explanation
             lines += [
-                "", "\(number + 1). \(rule.impact.rawValue.capitalizedFirst): \(rule.rawValue)", "   \(words.effect)",
-                "   \(words.remedy)",
+                "", "\(number + 1). \(rule.impact.rawValue.capitalizedFirst): \(rule.rawValue)",
+                "   \(explanation.effect)",
+                "   \(explanation.remedy)",
             ]
             for item in items where item.rule == rule { lines += textLines(for: item) }
-            lines.append("   See \(words.source)")
+            lines.append("   See \(explanation.source)")
         }
         if !gaps.isEmpty { lines += ["", "Not checked"] + gaps.map { "   - \($0)" } }
         if !manualChecks.isEmpty { lines += ["", "What Warren cannot see"] + manualChecks.map { "   - \($0)" } }
@@ -27,6 +29,7 @@ extension UpgradeChecklist {
 
     private func textLines(for item: Item) -> [String] {
         var lines = ["   - \(item.words)"]
+        // The title of a connection's item already names its client.
         if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
         let command = item.isFixDestructive ? Self.withheldCommand : item.command(at: source)
         let advice = item.sideEffects + [item.ownRemedy, command].compactMap { $0 }
@@ -49,9 +52,9 @@ extension UpgradeChecklist {
 extension UpgradeChecklist.Item {
     /// The item in one line: its object, such as "queue orders in vhost shop", followed by its detail, if any.
     package var words: String {
-        let title =
-            kind == .connection
-            ? clients[0].words : "\(kind.rawValue) \(id.name)" + (id.vhost.isEmpty ? "" : " in vhost \(id.vhost)")
+        let vhostSuffix = id.vhost.isEmpty ? "" : " in vhost \(id.vhost)"
+        // The item of a connection always has exactly one client.
+        let title = kind == .connection ? clients[0].words : "\(kind.rawValue) \(id.name)\(vhostSuffix)"
         return detail.isEmpty ? title : "\(title): \(detail)"
     }
 

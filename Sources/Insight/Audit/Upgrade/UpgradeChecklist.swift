@@ -55,7 +55,7 @@ package struct UpgradeChecklist: Sendable {
     /// Instructions for checks that the user must make, because the management API does not show the answer.
     package private(set) var manualChecks: [String] = []
     /// Whether the broker is Warren's own, whose users migrate to RabbitMQ instead of upgrading in place.
-    let isMove: Bool
+    let isMigration: Bool
     /// Whether a running broker was checked, rather than a definitions file.
     private let isLive: Bool
 
@@ -66,11 +66,12 @@ package struct UpgradeChecklist: Sendable {
         source = brokerSnapshot.source
         from = snapshot.release
         gaps = brokerSnapshot.gaps
-        isMove = brokerSnapshot.broker.product == .warren
+        isMigration = brokerSnapshot.broker.product == .warren
         isLive = brokerSnapshot.isLive
         product =
-            isMove ? brokerSnapshot.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
-        steps = isMove ? [goal] : from.steps(to: goal)
+            isMigration
+            ? brokerSnapshot.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
+        steps = isMigration ? [goal] : from.steps(to: goal)
         let reachesGoal = goal > from && steps.last == goal
         guard goal == from || reachesGoal else {
             throw .notBegun(
@@ -79,10 +80,11 @@ package struct UpgradeChecklist: Sendable {
                     ? "the broker runs \(product), and RabbitMQ cannot be downgraded"
                     : "Warren has no rules for an upgrade from \(product)")
         }
-        // The first step may skip releases, and must meet their demands too.
+        // The first step may skip releases, and must meet their requirements too.
         let demands = Release.table.filter { from < $0.release && $0.release <= (steps.first ?? from) }
         let finder = UpgradeFinder(
             snapshot, rules: Set(demands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)), goal: goal)
+        // A broker that already runs the goal is checked only for feature flags that are still disabled.
         let rules: [UpgradeRule] = steps.isEmpty ? [.stableFlag] : UpgradeRule.allCases
         items = rules.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
 
@@ -95,11 +97,14 @@ package struct UpgradeChecklist: Sendable {
     }
 
     /// The heading that names the next step of the upgrade, such as "RabbitMQ 3.13.7 → 4.2".
-    package var title: String { steps.first.map { "\(product) → \(isMove ? "RabbitMQ " : "")\($0)" } ?? product }
+    package var title: String {
+        guard let nextRelease = steps.first else { return product }
+        return isMigration ? "\(product) → RabbitMQ \(nextRelease)" : "\(product) → \(nextRelease)"
+    }
 
     /// A note that explains the checklist's scope; nil for an ordinary upgrade that reaches the goal in one step.
     package var path: String? {
-        if isMove {
+        if isMigration {
             return
                 "Warren cannot be upgraded to RabbitMQ in place. These changes prepare its definitions and clients for a move."
         }
@@ -114,13 +119,14 @@ package struct UpgradeChecklist: Sendable {
             + "This checklist covers the first; check again after it."
     }
 
-    /// The worst impact as a severity; nil without an item.
+    /// The severity of the worst item; nil if there are no items.
     package var severity: Severity? { items.map(\.rule.impact.severity).max() }
 
     /// Whether the upgrade will work, in a few words.
     package var verdict: String {
         let blockerCount = items.count { $0.rule.impact.severity > .note }
         let reviewClause = items.count == blockerCount ? "" : ", \((items.count - blockerCount).grouped) to review"
+        // If the broker already runs the goal, all items are feature flags.
         if steps.isEmpty, blockerCount > 0 {
             return "\(blockerCount.counting("feature flag")) to enable before the next upgrade"
         }

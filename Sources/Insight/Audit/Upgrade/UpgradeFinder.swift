@@ -36,6 +36,7 @@ struct UpgradeFinder {
 
     /// Instructions for manual checks of what the broker's current release does not report.
     var manualChecks: [String] {
+        // If there are channels but none has a global prefetch count, the broker does not report that field.
         guard deniesGlobalQoS, !brokerSnapshot.channels.isEmpty,
             brokerSnapshot.channels.allSatisfy({ $0.globalPrefetchCount == nil })
         else { return [] }
@@ -44,17 +45,19 @@ struct UpgradeFinder {
         ]
     }
 
+    /// The objects that a rule finds, in no special order. The first few rules decide for themselves whether they
+    /// apply. The others find nothing unless this step of the upgrade introduces them.
     func items(of rule: UpgradeRule) -> [Item] {
         switch rule {
-        case .requiredFlag, .stableFlag: return flags.filter { $0.rule == rule }
-        case .globalQoS: return globalQoS
+        case .requiredFlag, .stableFlag: return flagItems.filter { $0.rule == rule }
+        case .globalQoS: return globalQoSItems
         case .mirroringPolicy, .mirroringKeys:
             // Both rules report policies with `ha-mode`, and only one of them applies. Such a policy stops a RabbitMQ 4
             // node from joining its cluster, but a single node still starts, so it gets the milder rule.
             let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.product == .rabbitMQ
             let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
-            return mirroringPolicies(as: rule)
+            return mirroringPolicyItems(as: rule)
         case .unfinishedConversion: return unfinishedConversions
         case _ where !rules.contains(rule): return []
         case .experimentalKhepri:
@@ -64,13 +67,13 @@ struct UpgradeFinder {
         case .oldPatch: return oldPatchItems
         case .smallFrameMax: return smallFrameMaxItems
         case .masterLocator:
-            return queues(rule) { $0.arguments["x-queue-master-locator"] != nil }
+            return queueItems(rule) { $0.arguments["x-queue-master-locator"] != nil }
                 + brokerSnapshot.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
-        case .queueVersion: return queues(rule) { $0.arguments["x-queue-version"] == 1 }
+        case .queueVersion: return queueItems(rule) { $0.arguments["x-queue-version"] == 1 }
         case .topicWildcards: return topicWildcardItems
-        case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
+        case .transientQueue: return queueItems(rule) { $0.durable == false && $0.exclusive != true }
         case .mirroredQueue: return mirroredQueueItems
-        case .deliveryLimit: return deliveryLimits
+        case .deliveryLimit: return deliveryLimitItems
         case .ramNode: return nodes.filter { $0.type == "ram" }.map { item(rule, .node, $0.name) }
         }
     }
@@ -83,6 +86,7 @@ struct UpgradeFinder {
         return outdatedNodes.map { item(.oldPatch, .node, $0.name, $0.version ?? "") }
     }
 
+    /// The items for AMQP 0-9-1 connections whose `frame_max` is too small. A value of 0 means that there is no limit.
     private var smallFrameMaxItems: [Item] {
         snapshot.connections.compactMap { connection in
             guard let protocolName = connection.protocol, protocolName.contains("0-9"), let size = connection.frameMax,
@@ -94,8 +98,9 @@ struct UpgradeFinder {
 
     private var topicWildcardItems: [Item] {
         auditor.routing.exchanges.values.filter { $0.type == "topic" }.compactMap { exchange in
-            let keys = exchange.bindings.map(\.routingKey).filter {
-                $0.split(separator: ".").count { $0 == "#" } > Self.maxTopicWildcards
+            let keys = exchange.bindings.map(\.routingKey).filter { key in
+                let wildcardCount = key.split(separator: ".").count { $0 == "#" }
+                return wildcardCount > Self.maxTopicWildcards
             }
             guard !keys.isEmpty else { return nil }
             return Item(
@@ -104,6 +109,7 @@ struct UpgradeFinder {
         }
     }
 
+    /// The items for mirrored queues, except those with an unfinished conversion, which have a rule of their own.
     private var mirroredQueueItems: [Item] {
         let unfinishedIDs = Set(unfinishedConversions.map(\.id))
         return mirroredQueues.filter { !unfinishedIDs.contains($0.id) }.map { queue in
@@ -126,18 +132,22 @@ struct UpgradeFinder {
     /// The items for feature flags that are not enabled. Experimental flags are left out, because a later release may
     /// be unable to upgrade from them. While the nodes run different releases, no fix is offered, because the broker
     /// does not mark every flag that is unsafe to enable then.
-    private var flags: [Item] {
-        let isMixed = snapshot.versions.count > 1
+    private var flagItems: [Item] {
+        let runsMixedVersions = snapshot.versions.count > 1
         return snapshot.flags.compactMap { flag in
             let isRequired = requiredFlags.contains(flag.name)
-            guard flag.state != "enabled", !flag.isExperimental, isRequired || !isMixed else { return nil }
+            guard flag.state != "enabled", !flag.isExperimental else { return nil }
+            // In the middle of an upgrade, only the required flags are listed.
+            if runsMixedVersions, !isRequired { return nil }
             var item = item(isRequired ? .requiredFlag : .stableFlag, .flag, flag.name, flag.summary ?? "")
-            if !isMixed, flag.state == "disabled" { item.fix = .enableFlag }
+            if !runsMixedVersions, flag.state == "disabled" { item.fix = .enableFlag }
             return item
         }
     }
 
-    private var globalQoS: [Item] {
+    /// One item for each client whose global QoS will stop working, either because a release up to the goal denies it,
+    /// or because the client consumes from a mirrored queue.
+    private var globalQoSItems: [Item] {
         // Mirrored queues will become quorum queues, from which a channel with global QoS cannot consume.
         let consumersOfMirroredQueues =
             rules.contains(.mirroredQueue) ? mirroredQueues.flatMap { auditor.consumers[$0.id] ?? [] } : []
@@ -162,6 +172,7 @@ struct UpgradeFinder {
             : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
     }
 
+    /// Why the queue or one of its bindings prevents a conversion to a quorum queue; nil if nothing does.
     private func conversionObstacle(of queue: AuditedQueue) -> String? {
         queue.info.obstacleToConversion
             ?? auditor.routing.bindingsToQueue[queue.id]?.lazy.compactMap {
@@ -175,7 +186,9 @@ struct UpgradeFinder {
         brokerSnapshot.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
             let names = ConversionNames(temporary.id)
             var item = Item(rule: .unfinishedConversion, kind: .queue, id: names.queue)
-            if brokerSnapshot.queues.contains(where: { $0.id == names.lock }) {
+            // The lock is an exclusive queue, which exists only while the converting process is connected.
+            let isRunning = brokerSnapshot.queues.contains { $0.id == names.lock }
+            if isRunning {
                 item.detail = "it is being converted now"
                 item.ownRemedy = "Wait until its conversion has finished."
             } else if brokerSnapshot.isLive {
@@ -188,16 +201,13 @@ struct UpgradeFinder {
     /// The items for policies with `ha-mode`. Removing the mirroring keys is offered only once every convertible queue
     /// that the policy mirrors has been converted, and only if its other keys cannot affect the temporary queue of a
     /// conversion.
-    private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
+    private func mirroringPolicyItems(as rule: UpgradeRule) -> [Item] {
         let unconvertedCounts = convertibleQueueCountsByPolicy
-        let unfinishedQueueByVhost = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) {
-            first, _ in first
-        }
-        let causesByLeftOutPolicy = Dictionary(
-            (brokerSnapshot.ignoredPolicies + auditor.policies.ignoredPolicies).map { ($0.policy, $0.cause) }
-        ) {
-            first, _ in first
-        }
+        let unfinishedQueueByVhost = Dictionary(
+            unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }, uniquingKeysWith: { first, _ in first })
+        let unmatchablePolicies = brokerSnapshot.ignoredPolicies + auditor.policies.ignoredPolicies
+        let causesByUnmatchablePolicy = Dictionary(
+            unmatchablePolicies.map { ($0.policy, $0.cause) }, uniquingKeysWith: { first, _ in first })
         return brokerSnapshot.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
             var item = item(rule, policy)
             var policyWithoutMirroring = policy
@@ -208,11 +218,11 @@ struct UpgradeFinder {
             } else if let queue = unfinishedQueueByVhost[policy.vhost.exact] {
                 item.detail = "a conversion in its vhost is unfinished"
                 item.ownRemedy = "First finish the conversion of \(queue)."
-            } else if let cause = causesByLeftOutPolicy[policy] {
+            } else if let cause = causesByUnmatchablePolicy[policy] {
                 item.detail = "Warren cannot tell which queues it mirrors: \(cause)"
                 item.ownRemedy = "Find and convert its queues before you remove the mirroring keys."
             } else {
-                item.detail = limitToClassicQueues(of: policyWithoutMirroring) ?? ""
+                item.detail = reasonNotToApplyToQuorumQueues(of: policyWithoutMirroring) ?? ""
                 item.fix = brokerSnapshot.isLive ? .replacePolicy(policyWithoutMirroring) : nil
             }
             return item
@@ -234,7 +244,7 @@ struct UpgradeFinder {
     }
 
     /// Why a policy will still not apply to quorum queues once its mirroring keys are removed; nil if it will.
-    private func limitToClassicQueues(of policy: PolicyInfo) -> String? {
+    private func reasonNotToApplyToQuorumQueues(of policy: PolicyInfo) -> String? {
         let reasons =
             (policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"])
             + policy.settings(lackedBy: .quorum, in: PolicyTable(brokerSnapshot.broker))
@@ -242,7 +252,9 @@ struct UpgradeFinder {
         return "it will still not apply to quorum queues, because of \(reasons.joined(separator: ", "))"
     }
 
-    private var deliveryLimits: [Item] {
+    /// The items for quorum queues that set no delivery limit, and so will get RabbitMQ 4's default. Each says what
+    /// will happen to the messages that exceed it, and offers a fix if they would be lost.
+    private var deliveryLimitItems: [Item] {
         let (routes, sources) = auditor.deadLetterGraph
         return auditor.queues.filter { $0.kind == .quorum && !$0.hasSetting("delivery-limit") }.map { queue in
             var item = Item(rule: .deliveryLimit, kind: .queue, id: queue.id)
@@ -267,11 +279,11 @@ struct UpgradeFinder {
 
     // MARK: Items
 
-    private func queues(_ rule: UpgradeRule, where matches: (QueueInfo) -> Bool) -> [Item] {
+    private func queueItems(_ rule: UpgradeRule, where matches: (QueueInfo) -> Bool) -> [Item] {
         brokerSnapshot.queues.filter(matches).map { item(rule, $0) }
     }
 
-    /// Brokers do not record who declared a queue, so the item names its consumers instead.
+    /// The item for a queue. Its clients are the queue's consumers, because brokers do not record who declared a queue.
     private func item(_ rule: UpgradeRule, _ queue: QueueInfo) -> Item {
         let clients = (auditor.consumers[queue.id] ?? []).compactMap {
             ClientIdentity($0.channelDetails, among: snapshot.connections)

@@ -10,8 +10,8 @@ package struct UpgradeSnapshot: Sendable {
     /// The versions that the nodes run, the oldest first. There are several during an upgrade.
     let versions: [String]
 
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is a Warren, or a RabbitMQ that reports its
-    ///   version.
+    /// Determines the broker's release from a snapshot. Connections and feature flags are left empty.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is Warren, or RabbitMQ with a known version.
     package init(_ brokerSnapshot: BrokerSnapshot) throws(EndpointError) {
         let broker = brokerSnapshot.broker
         self.brokerSnapshot = brokerSnapshot
@@ -49,7 +49,7 @@ package struct UpgradeSnapshot: Sendable {
     package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> UpgradeSnapshot {
         var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))
         snapshot.connections =
-            try await snapshot.brokerSnapshot.optional("Connections") { () throws(EndpointError) in
+            try await snapshot.brokerSnapshot.readUnlessRefused("Connections") { () throws(EndpointError) in
                 try await endpoint.everyConnection(vhost: nil)
             } ?? []
         guard snapshot.brokerSnapshot.broker.product == .rabbitMQ, let broker = endpoint as? any FeatureInspecting
@@ -57,7 +57,7 @@ package struct UpgradeSnapshot: Sendable {
             return snapshot
         }
         snapshot.flags =
-            try await snapshot.brokerSnapshot.optional("Feature flags") { () throws(EndpointError) in
+            try await snapshot.brokerSnapshot.readUnlessRefused("Feature flags") { () throws(EndpointError) in
                 try await broker.featureFlags()
             } ?? []
         return snapshot
@@ -67,6 +67,7 @@ package struct UpgradeSnapshot: Sendable {
     package var goals: [Release] {
         let laterReleases = Array(Release.targets.filter { $0 > release }.reversed())
         guard !laterReleases.isEmpty else { return [release] }
+        // An upgrade is under way if some node already runs one of the later releases.
         guard brokerSnapshot.broker.product == .rabbitMQ, let newestRunning = versions.last.flatMap(Release.init),
             laterReleases.contains(newestRunning)
         else { return laterReleases }

@@ -12,9 +12,10 @@ package struct ActionLog: Sendable {
     /// (https://specifications.freedesktop.org/basedir-spec/latest/).
     package static func standard(environment: [String: String]) -> ActionLog {
         let home = environment["HOME"].map { URL(filePath: $0) } ?? FileManager.default.homeDirectoryForCurrentUser
-        let state = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
-        let folder = state ?? home.appending(path: ".local/state")
-        return ActionLog(file: folder.appending(path: "warren/actions.jsonl"))
+        // The specification says to ignore a relative path.
+        let stateHome = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
+        let directory = stateHome ?? home.appending(path: ".local/state")
+        return ActionLog(file: directory.appending(path: "warren/actions.jsonl"))
     }
 
     /// Appends one line.
@@ -34,7 +35,7 @@ package struct ActionLog: Sendable {
         return interruptedMoves
     }
 
-    /// Reads only the newest lines, because a move that began before them was reported earlier.
+    /// Reads the last ``readBytes`` of the log. An interrupted move that is older is assumed to have been reported.
     private func readNewestLines() throws -> Data {
         let handle = try FileHandle(forReadingFrom: file)
         defer { try? handle.close() }
@@ -50,6 +51,7 @@ package struct ActionLog: Sendable {
             // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
             // fields.
             guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
+            // Any later record of a move by the same process supersedes that process's earlier start record.
             unfinishedMoves.removeAll { $0.process == record.process }
             if record.outcome == .requested { unfinishedMoves.append(record) }
         }
@@ -65,7 +67,8 @@ package struct ActionLog: Sendable {
 
 extension URL {
     /// Appends JSON lines to a file that only its owner may read, and returns the file's size. It makes one `write` in
-    /// append mode, so that the lines of several consoles do not mix.
+    /// append mode, so that the lines of several consoles do not mix. `name` is what an error message calls the file,
+    /// such as "the action log".
     @discardableResult
     package func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
         let path = path(percentEncoded: false)

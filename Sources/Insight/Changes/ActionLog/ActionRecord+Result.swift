@@ -7,9 +7,9 @@ extension ActionRecord {
     /// The warning about a move whose process was killed. `shorten` can abbreviate the destination, because a long path
     /// would push the rest of the warning off the screen.
     package func interruption(shortening shorten: (String) -> String = { $0 }) -> String {
-        let to = settings["to"].map { " to " + shorten("\($0)") } ?? ""
-        return
-            "\(action) \(name)\(to) was interrupted: up to \(MoveOrder.window.grouped) messages may be duplicated, at \(endpoint)"
+        let destination = settings["to"].map { " to " + shorten("\($0)") } ?? ""
+        return "\(action) \(name)\(destination) was interrupted: "
+            + "up to \(MoveOrder.window.grouped) messages may be duplicated, at \(endpoint)"
     }
 
     /// Turns the record of a requested change into the record of its result.
@@ -38,7 +38,7 @@ extension ActionRecord {
 
 extension ActionLog {
     /// Logs a change that is made from the command line, before and after `run`, as the console does. Nothing runs if
-    /// the first line cannot be written.
+    /// the first line cannot be written. `result` converts the value that `run` returns into the result to log.
     /// - Throws: The error of `run`, or that of the log.
     package func record<Value>(
         _ record: ActionRecord, result: (Value) -> MutationResult, _ run: () async throws -> Value
@@ -52,6 +52,7 @@ extension ActionLog {
         return try outcome.get()
     }
 
+    /// Logs a move of messages before and after `run`, which performs it. `endpoint` is the broker's address.
     package func record(_ order: MoveOrder, at endpoint: String, _ run: () async throws -> MoveTally) async throws
         -> MoveTally
     {

@@ -64,7 +64,8 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     }
 
     /// Whether the change moves messages, and so may leave duplicates if the process is killed. This includes a
-    /// restore, and a save that removes the messages from their queue.
+    /// restore, and a save that removes the messages from their queue. The setting "keeps" is ``MoveOrder/keeps``,
+    /// which is true for a copy.
     var isMove: Bool { settings["keeps"] == .bool(false) }
 
     /// The end record of a change whose process was killed.

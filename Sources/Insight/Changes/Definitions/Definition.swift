@@ -124,6 +124,7 @@ extension BrokerDefinitions {
     /// The items by their IDs. If two have the same ID, the last one wins. If `vhost` is given, all queues, exchanges,
     /// bindings, policies and parameters are placed in it.
     package func items(in vhost: String? = nil) -> [Definition.ID: Definition] {
+        // Each `Definition.of` converts one entry. Entries that only the broker itself can create are left out.
         var allItems =
             (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
         allItems += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
@@ -149,9 +150,8 @@ extension BrokerDefinitions {
     /// name it (RabbitMQ, "Credentials and Passwords").
     private func withAlgorithm(_ user: UserInfo) -> UserInfo {
         let version = rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
-        guard user.hashingAlgorithm == nil, version.count >= 2, version.lexicographicallyPrecedes([3, 6]) else {
-            return user
-        }
+        let isBefore36 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
+        guard user.hashingAlgorithm == nil, isBefore36 else { return user }
         var user = user
         user.hashingAlgorithm = "rabbit_password_hashing_md5"
         return user
@@ -167,12 +167,11 @@ extension Definition {
     /// The items for a vhost. Each setting is a separate item, so that importing a file that has only the vhost's name
     /// does not erase its settings.
     fileprivate static func of(_ vhost: VhostMetadata) -> [Definition] {
+        // A setting that has its default value is nil here, and gets no item.
+        let descriptionValue: JSONValue? = vhost.description.isEmpty ? nil : .string(vhost.description)
+        let queueTypeValue = vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
         let settings: [(String, JSONValue?)] = [
-            (description, vhost.description.isEmpty ? nil : .string(vhost.description)), (tags, tagList(vhost.tags)),
-            (
-                defaultQueueType,
-                vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
-            ),
+            (description, descriptionValue), (tags, tagList(vhost.tags)), (defaultQueueType, queueTypeValue),
         ]
         let settingItems = settings.filter { _, value in value != nil }.map { name, value in
             Definition(ID(.vhostSetting, vhost.name, name), ["value": value], .setting(.vhost(vhost)))
@@ -223,11 +222,13 @@ extension Definition {
         var parameter = parameter
         parameter.vhost = vhost
         guard let settings = try? parameter.settings(in: vhost ?? "") else {
+            // Anything but valid vhost limits or a valid operator policy stays a plain parameter, such as a shovel.
             let fields = if case .object(let fields) = parameter.value { fields } else { ["value": parameter.value] }
             return [
                 Definition(ID(.parameter, vhost, parameter.component, parameter.name), fields, .parameter(parameter))
             ]
         }
+        // A negative value means that there is no limit.
         let limitItems = settings.vhostLimits.filter { $0.value >= 0 }.map { limit in
             Definition(
                 ID(.vhostSetting, vhost, limit.name), ["value": .integer(limit.value)], .setting(.vhostLimit(limit)))
@@ -264,6 +265,7 @@ extension Definition {
     fileprivate static func of(queue: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
         var queue = queue
         queue.vhost = vhost
+        // An export may give the type as a field, as an argument or as both, so it is compared only as a field.
         var normalizedQueue = queue
         normalizedQueue.type = queue.queueType
         normalizedQueue.arguments["x-queue-type"] = nil
@@ -279,6 +281,8 @@ extension Definition {
         return Definition(id, [:], .binding(binding))
     }
 
+    /// The values by which a queue or exchange is compared: its type, its arguments, and the flags that differ from
+    /// their defaults.
     private static func fields(_ declaration: BrokerDefinitions.Declaration) -> [String: JSONValue?] {
         var fields: [String: JSONValue?] = [
             "type": declaration.type.map(JSONValue.string), "durable": declaration.durable ? nil : .bool(false),
@@ -286,7 +290,9 @@ extension Definition {
             "internal": declaration.internal == true ? .bool(true) : nil,
         ]
         for (name, value) in declaration.arguments.sorted(by: { $0.key < $1.key }) {
-            fields[fields.keys.contains(name) ? "argument \(name)" : name] = value
+            // An argument with a name such as "type" must not overwrite the field of that name.
+            let fieldName = fields.keys.contains(name) ? "argument \(name)" : name
+            fields[fieldName] = value
         }
         return fields
     }

@@ -5,9 +5,9 @@ extension DefinitionsComparison {
     /// A warning if the import changes the user that the console is logged in as; otherwise nil.
     package var loginWarning: String? {
         guard let login = broker.user?.name else { return nil }
-        return differences.first { $0.isSent && $0.item.id == Definition.ID(.user, nil, login) }.map {
-            "The current user, \(login), will change (\($0.details)) and may lose access.".hidingPasswords
-        }
+        let loginID = Definition.ID(.user, nil, login)
+        guard let difference = differences.first(where: { $0.isSent && $0.item.id == loginID }) else { return nil }
+        return "The current user, \(login), will change (\(difference.details)) and may lose access.".hidingPasswords
     }
 
     /// What an import does to the broker.
@@ -66,6 +66,8 @@ extension DefinitionsComparison {
         var vhosts: [ExactName: VhostMetadata] = [:]
         for item in sentItems {
             guard case .setting(.vhost(let source)) = item.content else { continue }
+            // Each item changes one setting. Apply it to the result of the earlier items, or else to the broker's
+            // vhost, or else to a new one.
             var vhost = VhostMetadata(name: source.name)
             if case .setting(.vhost(let storedVhost))? = brokerItems[Definition.ID(.vhost, source.name)]?.content {
                 vhost = storedVhost
@@ -85,15 +87,21 @@ extension DefinitionsComparison {
 
 /// The items of an import, grouped by the request that sends them.
 private struct ImportBatches {
+    /// The vhosts, and the users other than the current one. They are sent first, because other items refer to them.
     var earlySettings: [Setting]
+    /// The limits and the current user, which are sent last.
     var lateSettings = [Setting]()
+    /// The permissions, global parameters, exchanges, queues and bindings.
     var mainImport = BrokerDefinitions()
     var policiesByPriority = [Int: BrokerDefinitions]()
     var operatorPolicies = [PolicyInfo]()
+    /// The parameters of vhosts, such as shovels and federation upstreams.
     var parameterImport = BrokerDefinitions()
 
+    /// Puts an item into its batch. `currentUser` is the name of the user who makes the import.
     mutating func add(_ content: Definition.Content, currentUser: String?) {
         switch content {
+        // The vhosts are already in `earlySettings`, each with all its changes combined.
         case .setting(.vhost): break
         case .setting(.user(let user)) where user.name.exact != currentUser.exact:
             earlySettings.append(.user(user))
@@ -101,7 +109,8 @@ private struct ImportBatches {
         case .setting(.topicPermission(let permission)): mainImport.topicPermissions.add(permission)
         case .setting(.globalParameter(let parameter)): mainImport.globalParameters.add(parameter)
         case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
-        // Set limits last, so that they cannot make the broker refuse the queues of this import.
+        // What remains is the current user and the limits. A limit that is set earlier could make the broker refuse the
+        // queues of this import.
         case .setting(let setting): lateSettings.append(setting)
         case .parameter(let parameter): parameterImport.parameters.add(parameter)
         case .policy(let policy):

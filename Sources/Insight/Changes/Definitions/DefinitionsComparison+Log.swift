@@ -5,6 +5,7 @@ package import WarrenManagementModel
 extension DefinitionsComparison {
     /// The differences under a heading for each verdict, then the notes and the summary.
     package var lines: [String] {
+        // A heading's index is the rank of its verdict.
         let headings = [
             "An import adds:", "An import changes (here → source):", "An import cannot change (here → source):",
             "Only on this broker; an import keeps them:",
@@ -13,7 +14,7 @@ extension DefinitionsComparison {
             let lines = differences.filter { $0.verdict.label.rank == rank }.map { "  " + $0.line }
             return lines.isEmpty ? [] : [heading] + lines
         }
-        return (groups + notes + [summary.capitalizedFirst + "."])
+        return groups + notes + [summary.capitalizedFirst + "."]
     }
 
     /// What an import sends, for the action log: a count for each kind.

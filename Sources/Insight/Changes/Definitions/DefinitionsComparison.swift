@@ -40,8 +40,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// The users whose password hashes differ between the two sides. Hashes are salted, so the passwords may be the
     /// same.
     private var saltedUsers: [String] = []
+    /// The users that either side has from Warren's option `--user`. They are not compared.
     private let unexportedUsers: [String]
 
+    /// Compares the request's source with `here`, the definitions of the broker that an import would change.
+    /// - Throws: `EndpointError.notBegun` if the source does not fit the request's vhost.
     package init(_ request: Request, _ here: DefinitionsSource, broker: EndpointCapabilities) throws(EndpointError) {
         let source = request.source.definitions
         try Self.checkVhostsAreKnown(in: request)
@@ -50,6 +53,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         brokerItems = here.definitions.items()
         unexportedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
         let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        // A source without a list for some kind of item says nothing about the broker's items of that kind.
         let comparableBrokerIDs = brokerItems.keys.filter { source.has($0.kind) }
         let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)
         let ids = allIDs.filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
@@ -83,7 +87,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             if let user, unexportedUsers.contains(name: user) { continue }
             var old = brokerItems[id]
             var new = sourceItems[id]
-            adjust(&old, &new, sentItems)
+            adjustForImport(&old, &new, after: sentItems)
             guard var difference = Difference(here: old, source: new) else {
                 equalCount += 1
                 continue
@@ -97,13 +101,15 @@ package struct DefinitionsComparison: Hashable, Sendable {
     }
 
     /// Adjusts the source's item `new` to what an import would really send, where that depends on the broker's state: a
-    /// user's password, or a queue's type. `sent` has the items that the import sends before this one.
-    private mutating func adjust(
-        _ old: inout Definition?, _ new: inout Definition?, _ sent: [Definition.ID: Definition]
+    /// user's password, or a queue's type. `old` is the broker's item, and `sent` has the items that the import sends
+    /// before this one.
+    private mutating func adjustForImport(
+        _ old: inout Definition?, _ new: inout Definition?, after sent: [Definition.ID: Definition]
     ) {
         switch (old?.content, new?.content) {
         case (.setting(.user(let stored))?, .setting(.user(var user))?):
-            guard user.password != nil || user.passwordHash != stored.passwordHash else { return }
+            let passwordMayDiffer = user.password != nil || user.passwordHash != stored.passwordHash
+            guard passwordMayDiffer else { return }
             // Salted hashes differ even for equal passwords, so keep the broker's password unless the user asked to
             // import passwords. In that case, add a placeholder field so that the change shows as a difference.
             if !request.takesPasswords {
@@ -136,19 +142,21 @@ package struct DefinitionsComparison: Hashable, Sendable {
         return (sent[setting] ?? brokerItems[setting])?.fields["value"]?.stringValue ?? "classic"
     }
 
-    /// Sets `x-queue-type`, but omits "classic" where that is the default. RabbitMQ 4 adds that argument by itself,
-    /// but on 3.10 it would make a client fail that declares the queue without it.
+    /// Sets `x-queue-type`, but does not add "classic" where that is the default. RabbitMQ 4 adds that argument by
+    /// itself, and on 3.10 it would make the broker refuse a client that declares the queue without it.
     private static func setTypeArgument(
         of queue: inout BrokerDefinitions.Declaration, to type: String, defaultType: String
     ) {
         if type != "classic" || defaultType != "classic" {
             queue.arguments["x-queue-type"] = .string(type)
         } else if queue.type != nil {
+            // An export with a `type` field is from 3.13 or later, where the broker may have added the argument.
             queue.arguments["x-queue-type"] = nil
         }
     }
 
-    /// Why an import cannot make a difference go away; nil if it can.
+    /// Why an import cannot apply a difference; nil if it can. `sentItems` are the items that the import sends before
+    /// it.
     private func obstacle(to difference: Difference, _ sentItems: [Definition.ID: Definition]) -> String? {
         let item = difference.item
         let id = difference.item.id
@@ -161,9 +169,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         }
         if let reason = missingSupport(for: item) { return "\(broker.productTitle) \(reason)" }
         let missingID = prerequisites(of: item).first { brokerItems[$0] == nil && sentItems[$0] == nil }
-        return missingID.map {
-            "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
-        }
+        guard let missingID else { return nil }
+        return "\(missingID.kind.noun) \(missingID.names.first ?? missingID.vhost) would be missing"
     }
 
     /// The vhost, user, exchanges and queue that must exist before an item can be imported.
@@ -174,10 +181,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
         if let user = item.user, id.kind != .user { prerequisites.append(Definition.ID(.user, nil, user)) }
         if case .binding(let binding) = item.content {
             let kind: Definition.Kind = binding.destinationType == .queue ? .queue : .exchange
-            prerequisites += [
+            let ends = [
                 Definition.ID(.exchange, id.vhost, binding.source), Definition.ID(kind, id.vhost, binding.destination),
             ]
-            .filter { !$0.names[0].hasPrefix("amq.") }
+            // The broker declares the `amq.*` exchanges itself, so they are never among the items.
+            prerequisites += ends.filter { !$0.names[0].hasPrefix("amq.") }
         }
         return prerequisites
     }
@@ -206,7 +214,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         }
     }
 
-    // MARK: Words
+    // MARK: Summary
 
     /// Whether the two sides have the same definitions.
     package var isEqual: Bool { differences.isEmpty }
@@ -219,11 +227,14 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     /// The counts in one line: "3 to add, 1 to change, 40 equal".
     package var summary: String {
-        let counts = [
+        let countsWithLabels = [
             (differences.count { $0.verdict == .added }, "to add"),
             (differences.count { $0.verdict == .changed }, "to change"),
             (blockedCount, "cannot be imported"), (differences.count { $0.verdict == .onlyHere }, "only here"),
-        ].filter { count, _ in count > 0 }.map { "\($0.grouped) \($1)" }
+        ]
+        let counts = countsWithLabels.filter { count, _ in count > 0 }.map { count, label in
+            "\(count.grouped) \(label)"
+        }
         let parts = (isEqual ? ["no differences"] : counts) + ["\(equalCount.grouped) equal"]
         return parts.joined(separator: ", ")
     }

@@ -41,6 +41,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         let settings = try await endpoint.settings([.user, .vhost], vhost: nil, name: nil)
         // RabbitMQ 3.10 exports only the names of vhosts.
         source.definitions.vhosts = settings.vhosts
+        // An empty list says that the broker has none, whereas a missing list would not be compared at all.
         source.definitions.topicPermissions = source.definitions.topicPermissions ?? []
         let exportedUsers = Set((source.definitions.users ?? []).map(\.name.exact))
         source.unexportedUsers = settings.users.map(\.name).filter { !exportedUsers.contains($0.exact) }
@@ -75,15 +76,18 @@ package struct DefinitionsSource: Hashable, Sendable {
         return source
     }
 
+    /// Makes a broker's export complete and importable. `exchanges` are all exchanges that the broker lists, and
+    /// `namesVhosts` is whether the items of the export name their vhost.
     private mutating func correctExport(exchanges: [ExchangeInfo], namesVhosts: Bool) {
         addInternalExchanges(among: exchanges, namesVhosts: namesVhosts)
         markUntypedQueuesAsClassic()
         removeUnimportableBindings()
     }
 
+    /// Adds the internal exchanges, because RabbitMQ 4.3 and LavinMQ export their bindings but not the exchanges. Also
+    /// removes all exchanges with reserved names.
     private mutating func addInternalExchanges(among exchanges: [ExchangeInfo], namesVhosts: Bool) {
-        // Add the internal exchanges, because RabbitMQ 4.3 and LavinMQ export their bindings but not the exchanges.
-        // Skip those that federation and LavinMQ's MQTT support declare by themselves.
+        // Federation and LavinMQ's MQTT support declare their own exchanges, so those are skipped.
         let pluginTypes: [String?] = ["x-federation-upstream", "mqtt"]
         let exportedExchanges = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         let internalExchanges = exchanges.filter { $0.internal == true && !pluginTypes.contains($0.type) }
@@ -135,9 +139,11 @@ package struct DefinitionsSource: Hashable, Sendable {
         } catch {
             throw failure("cannot be read: \(error.systemReason)")
         }
-        var lists = definitions
-        lists.rabbitVersion = nil
-        guard lists != BrokerDefinitions() else { throw failure("has no list of queues, users or other definitions") }
+        // Every field is optional, so an unrelated JSON object decodes too.
+        var withoutVersion = definitions
+        withoutVersion.rabbitVersion = nil
+        let hasAnyList = withoutVersion != BrokerDefinitions()
+        guard hasAnyList else { throw failure("has no list of queues, users or other definitions") }
         return DefinitionsSource(name: path, definitions: definitions)
     }
 
@@ -221,15 +227,15 @@ extension BrokerDefinitions.Declaration {
 extension DecodingError {
     /// What is wrong with a file and where. Foundation's own message is not used, because it may quote a password.
     fileprivate var withoutValues: String {
-        func place(_ context: Context) -> String {
-            let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
+        func location(_ context: Context) -> String {
+            let path = context.codingPath.map { key in key.intValue.map(String.init) ?? key.stringValue }
             return path.isEmpty ? "the top level" : path.joined(separator: ".")
         }
         return switch self {
-        case .keyNotFound(let key, let context): "has no '\(key.stringValue)' at \(place(context))"
+        case .keyNotFound(let key, let context): "has no '\(key.stringValue)' at \(location(context))"
         case .dataCorrupted(let context) where context.codingPath.isEmpty: "is not JSON"
         case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
-            "has an invalid value at \(place(context))"
+            "has an invalid value at \(location(context))"
         @unknown default: "is not JSON"
         }
     }

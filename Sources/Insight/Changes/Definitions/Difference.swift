@@ -80,12 +80,20 @@ package struct Difference: Hashable, Sendable {
 
     /// The differing fields in one line, such as "max-length: 5 → 9" or "type=quorum".
     package var details: String {
-        fields.map { field in
-            let name = field.name == "value" ? nil : field.name
-            guard isInBoth else { return (name.map { "\($0)=" } ?? "") + (field.source ?? field.here ?? "") }
-            let defaultText = field.name == "durable" ? "true" : "not set"
-            return (name.map { "\($0): " } ?? "") + "\(field.here ?? defaultText) → \(field.source ?? defaultText)"
-        }.joined(separator: isInBoth ? "; " : " ")
+        fields.map { text(of: $0) }.joined(separator: isInBoth ? "; " : " ")
+    }
+
+    /// One field of ``details``. The field "value" is all that its item has, so it is shown without its name.
+    private func text(of field: Field) -> String {
+        let showsName = field.name != "value"
+        guard isInBoth else {
+            let value = field.source ?? field.here ?? ""
+            return showsName ? "\(field.name)=\(value)" : value
+        }
+        // A field is left out when it has its default value, which for "durable" is true.
+        let defaultText = field.name == "durable" ? "true" : "not set"
+        let change = "\(field.here ?? defaultText) → \(field.source ?? defaultText)"
+        return showsName ? "\(field.name): \(change)" : change
     }
 
     /// What an import does, as a sentence.
@@ -98,12 +106,12 @@ package struct Difference: Hashable, Sendable {
         }
     }
 
-    /// One line for a script's output.
+    /// The difference in one line for the command line, such as "+ queue orders in shop: type=quorum".
     package var line: String {
-        let place = item.id.vhost.isEmpty || item.id.kind == .vhost ? "" : " in \(item.id.vhost)"
+        let vhostSuffix = item.id.vhost.isEmpty || item.id.kind == .vhost ? "" : " in \(item.id.vhost)"
         let reason = if case .blocked(let reason) = verdict { " (\(reason))" } else { "" }
-        return
-            "\(verdict.label.sign) \(item.id.kind.noun) \(item.title)\(place)\(details.isEmpty ? "" : ": " + details)\(reason)"
+        let detailsSuffix = details.isEmpty ? "" : ": " + details
+        return "\(verdict.label.sign) \(item.id.kind.noun) \(item.title)\(vhostSuffix)\(detailsSuffix)\(reason)"
     }
 }
 

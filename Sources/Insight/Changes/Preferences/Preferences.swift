@@ -41,7 +41,8 @@ package struct Preferences: Hashable, Sendable, Codable {
             allMutes[broker] = savedMutes
             mutes = allMutes
         }
-        for panel in Set([old, new].flatMap { Array($0.columns.keys) + $0.orders.keys }) {
+        let panels = Set([old, new].flatMap { Array($0.columns.keys) + $0.orders.keys })
+        for panel in panels {
             if new.columns[panel] != old.columns[panel] { columns[panel] = new.columns[panel] }
             if new.orders[panel] != old.orders[panel] { orders[panel] = new.orders[panel] }
         }

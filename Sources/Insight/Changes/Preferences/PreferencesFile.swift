@@ -11,7 +11,7 @@ package struct PreferencesFile: Sendable {
 
     private var path: String { file.path(percentEncoded: false) }
 
-    /// The saved preferences; none if there is no file.
+    /// The saved preferences, or empty ones if there is no file.
     ///
     /// - Throws: If the file cannot be read or is damaged.
     package func load() throws(FileError) -> Preferences {

@@ -7,12 +7,11 @@ extension SideEffectFinder {
     /// not connected is skipped, because it holds no messages and cannot delete its backlog.
     mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
         for forwarder in forwarders where forwarder.isConnected != false {
-            guard forwarder.deletesBacklog == false else {
+            let mayDeleteBacklog = forwarder.deletesBacklog != false
+            if mayDeleteBacklog {
                 if effects.backlogs.contains(where: { $0.forwarder == forwarder }) { continue }
                 effects.backlogs.append(SideEffects.Backlog(forwarder: forwarder, count: try backlog(of: forwarder)))
-                continue
-            }
-            if forwarder.ackMode == "on-confirm" {
+            } else if forwarder.ackMode == "on-confirm" {
                 effects.mayResend.insert(forwarder.title)
             } else {
                 warn(.inFlightLost(ackMode: forwarder.ackMode ?? "unknown"), of: forwarder.title)
@@ -20,6 +19,8 @@ extension SideEffectFinder {
         }
     }
 
+    /// The number of messages in the queue that a forwarder consumes; nil if that queue is on another broker, or cannot
+    /// be identified with certainty.
     private func backlog(of forwarder: Forwarder) throws(Part) -> Int? {
         guard let source = forwarder.source, source.isLocal else { return nil }
         let queues = try topology.queues(in: source.id.vhost).filter { forwarder.consumes($0.id) }
@@ -31,8 +32,10 @@ extension SideEffectFinder {
     mutating func setParameter(_ id: ObjectID, of component: String, to value: JSONValue) throws(Part) {
         let parameter = ParameterInfo(vhost: id.vhost, component: component, name: id.name, value: value)
         if component == ParameterInfo.operatorPolicyComponent { return try setOperatorPolicy(id, from: parameter) }
-        let components = [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent]
-        guard components.contains(component) else { return }
+        let forwarderComponents = [
+            Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent,
+        ]
+        guard forwarderComponents.contains(component) else { return }
         let forwarders = try topology.forwarders()
         guard forwarders.value(of: component, id) != value else { return }
         edits.parameters.append(parameter)
@@ -45,6 +48,7 @@ extension SideEffectFinder {
         }
     }
 
+    /// Applies an operator policy that is set or cleared in the form of a runtime parameter.
     private mutating func setOperatorPolicy(_ id: ObjectID, from parameter: ParameterInfo) throws(Part) {
         if parameter.value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
         // A malformed value can be skipped here, because the broker will refuse it and say why.
@@ -64,12 +68,15 @@ extension SideEffectFinder {
         }
     }
 
+    /// Stops the federation links that the broker stops or restarts when an upstream is deleted or changed.
     private mutating func stopLinks(ofUpstream id: ObjectID, isDeleted: Bool) throws(Part) {
         if isDeleted { return try stop(try allLinks().filter { $0.id == id }) }
         // After a change, the broker also restarts the links of upstreams with the same name in other vhosts.
         try stop(try allLinks().filter { $0.id.name.exact == id.name.exact })
     }
 
+    /// The federation links of all vhosts. If the broker does not list them, they are derived from the policies of the
+    /// exchanges.
     private mutating func allLinks() throws(Part) -> [Forwarder] {
         if let reportedLinks = try visibleForwarders().links { return reportedLinks }
         var derivedLinks: [Forwarder] = []
@@ -79,6 +86,7 @@ extension SideEffectFinder {
         return derivedLinks
     }
 
+    /// The federation links that feed an exchange; empty unless its policy names an upstream.
     private func links(of exchange: ExchangeInfo) throws(Part) -> [Forwarder] {
         let policy = try topology.policy(named: exchange.policy, in: exchange.vhost)
         guard policy.keys.contains(where: { $0.hasPrefix(Forwarders.upstreamComponent) }) else { return [] }
@@ -98,6 +106,8 @@ extension SideEffectFinder {
         }
     }
 
+    /// Stops the federation links of the deleted exchanges, and warns about the shovels that use a deleted queue or
+    /// exchange.
     mutating func findForwardersOfDeletedObjects() throws(Part) {
         guard !edits.deletedQueues.isEmpty || !edits.deletedExchanges.isEmpty else { return }
         for id in edits.deletedExchanges.sorted() {
@@ -161,12 +171,14 @@ extension SideEffectFinder {
 
     /// Returns the warning that describes what a shovel will do once its destination has been deleted.
     private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
+        // A destination with a host name may or may not be on this broker.
         guard target.isLocal else { return .shovelMayLoseTarget(target.title) }
         guard target.isQueue else { return .shovelStalls(target: target.title) }
         if shovel.isConnected == false {
             return shovel.declares(target)
                 ? .shovelRedeclares(queue: target.id.name) : .shovelStalls(target: target.title)
         }
+        // How a running shovel reacts to the missing queue depends on the protocol that it publishes with.
         switch shovel.destinationProtocol {
         case "local": return .shovelStalls(target: target.title)
         case "amqp10": return .shovelRedeclares(queue: target.id.name)
@@ -174,6 +186,8 @@ extension SideEffectFinder {
         }
     }
 
+    /// Stops the links and shovels that are deleted with a vhost, and warns about the shovels of other vhosts that have
+    /// an end in it.
     mutating func findForwarders(ofDeletedVhost vhost: String) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
         func isInDeletedVhost(_ end: Forwarder.End?) -> Bool {
@@ -182,6 +196,7 @@ extension SideEffectFinder {
         }
         for shovel in try topology.forwarders().shovels {
             if shovel.id.vhost.exact == vhost.exact {
+                // If the source is in this vhost too, its messages are deleted anyway, so stopping adds no loss.
                 if !isInDeletedVhost(shovel.source) { try stop([shovel]) }
             } else if isInDeletedVhost(shovel.source) || isInDeletedVhost(shovel.destination) {
                 warn(.shovelStalls(target: "vhost \(vhost)"), of: shovel.id.name)

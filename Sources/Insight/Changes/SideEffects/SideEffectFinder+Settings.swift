@@ -3,6 +3,7 @@ import WarrenPattern
 
 /// What changes of users, permissions and vhosts do to connected clients.
 extension SideEffectFinder {
+    /// Records the effects of creating or changing a setting, such as a permission or an operator policy.
     mutating func set(_ setting: Setting) throws(Part) {
         switch setting {
         case .operatorPolicy(var policy):
@@ -10,9 +11,10 @@ extension SideEffectFinder {
             try apply(.setPolicy(policy))
         case .vhost(let vhost): if let type = vhost.defaultQueueType { try setDefaultQueueType(type, in: vhost.name) }
         case .permission(let permission):
-            try limitWriting(by: permission.user, in: permission.vhost, to: permission.write)
+            try warnOfWriteRestriction(for: permission.user, in: permission.vhost, to: permission.write)
         case .topicPermission(let topic):
-            guard topic.write != ".*", try isConnected(topic.user, to: topic.vhost) else { return }
+            let allowsEveryKey = topic.write == ".*"
+            guard !allowsEveryKey, try isConnected(topic.user, to: topic.vhost) else { return }
             warn(
                 .permissionWithdrawn(user: topic.user),
                 of: "\(topic.exchange) with a key that does not match \(topic.write)")
@@ -21,11 +23,12 @@ extension SideEffectFinder {
         }
     }
 
+    /// Records the effects of removing a setting. Deleting a user closes that user's connections.
     mutating func clear(_ id: Setting.ID) throws(Part) {
         switch id.kind {
         case .operatorPolicy: try apply(.clearPolicy(ObjectID(vhost: id.vhost, name: id.name), isOperator: true))
-        case .user: closed += try topology.connections().filter { $0.user.exact == id.name.exact }
-        case .permission: try limitWriting(by: id.name, in: id.vhost, to: "")
+        case .user: closedConnections += try topology.connections().filter { $0.user.exact == id.name.exact }
+        case .permission: try warnOfWriteRestriction(for: id.name, in: id.vhost, to: "")
         case .vhost, .topicPermission, .userLimit, .vhostLimit, .globalParameter, .tracing: break
         }
     }
@@ -36,10 +39,12 @@ extension SideEffectFinder {
 
     /// Warns about each exchange to which a connected user may publish now, but not once the write permission is
     /// changed to `expression`.
-    private mutating func limitWriting(by user: String, in vhost: String, to expression: String) throws(Part) {
+    private mutating func warnOfWriteRestriction(for user: String, in vhost: String, to expression: String) throws(Part)
+    {
         guard expression != ".*", try isConnected(user, to: vhost),
             let oldPermission = try topology.permissions(in: vhost).first(where: { $0.user.exact == user.exact })
         else { return }
+        // Clients cannot publish to internal exchanges. Permissions refer to the default exchange as "amq.default".
         let exchangeNames = try topology.exchanges(in: vhost).filter { $0.internal != true }.map {
             $0.name.isEmpty ? "amq.default" : $0.name
         }
@@ -47,9 +52,8 @@ extension SideEffectFinder {
             expression.isEmpty ? [] : Set(try exchangeNames.filter(Pattern(expression).matches))
         }
         do {
-            for name in try permitted(by: oldPermission.write).subtracting(permitted(by: expression)) {
-                warn(.permissionWithdrawn(user: user), of: name)
-            }
+            let withdrawnNames = try permitted(by: oldPermission.write).subtracting(permitted(by: expression))
+            for name in withdrawnNames { warn(.permissionWithdrawn(user: user), of: name) }
         } catch {
             effects.notChecked.insert("the clients of \(user) (\(error))")
         }

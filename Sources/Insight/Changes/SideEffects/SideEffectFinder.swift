@@ -30,30 +30,37 @@ struct SideEffectFinder {
     private(set) var moves: [MoveOrder] = []
     private(set) var conversions: [TopologyExcerpt.Conversion] = []
     /// The closed connections and converted queues, which are evaluated together once all changes are known.
-    var closed: [ConnectionInfo] = []
-    private var converted: [QueueID] = []
+    var closedConnections: [ConnectionInfo] = []
+    private var convertedQueues: [QueueID] = []
     /// The new ready counts and the new rules of the queues that the changes affect.
-    private var ready: [QueueID: Int] = [:]
+    private var readyCounts: [QueueID: Int] = [:]
     private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
 
+    /// Computes the ``effects`` and ``edits`` of making all these changes together.
+    /// - Throws: The first part of the topology that is needed but has not been read.
     init(_ changes: [Change], in topology: TopologyExcerpt) throws(Part) {
         self.topology = topology
         for change in changes { try apply(change) }
-        if !converted.isEmpty { try convert(converted) }
-        try close(closed)
+        // Each step can make work for the later ones. A conversion may set a policy, closing a connection may delete or
+        // overfill a queue, and a new length limit may produce dead letters.
+        if !convertedQueues.isEmpty { try convert(convertedQueues) }
+        try close(closedConnections)
         try applyPolicies()
         try deliverBatches()
-        try findOrphans()
+        // All deletions are known now, so look for whatever still depends on the deleted objects.
+        try findSendersToDeletedExchanges()
         try findForwardersOfDeletedObjects()
         try findForwardersWithoutRoute()
     }
 
+    /// Records one change in ``edits``, with its immediate effects. Effects that depend on the other changes, such as
+    /// those of policies and closed connections, are computed afterwards by the initialiser.
     mutating func apply(_ change: Change) throws(Part) {
         switch change {
         case .declareQueue(let id, let settings): try declare(id, settings)
         case .deleteQueue(let id): try delete(queues: [id])
-        case .convertQueue(let id): converted.append(id)
+        case .convertQueue(let id): convertedQueues.append(id)
         case .declareExchange(let id, let settings): declare(id, settings)
         case .deleteExchange(let id): try remove(try delete(exchange: id))
         case .bind(let binding): edits.newBindings.append(binding)
@@ -68,7 +75,7 @@ struct SideEffectFinder {
         case .restartShovel(let id): try stop(try topology.forwarders().shovels.filter { $0.id == id })
         case .restartLink(let id): try stop(try topology.forwarders().all.filter { $0.linkIdentity == id })
         case .closeConnection(let name):
-            if let connection = try topology.connection(named: name) { closed.append(connection) }
+            if let connection = try topology.connection(named: name) { closedConnections.append(connection) }
         case .set(let setting): try set(setting)
         case .clear(let id): try clear(id)
         case .deleteVhost(let name): try findForwarders(ofDeletedVhost: name)
@@ -80,6 +87,7 @@ struct SideEffectFinder {
         }
     }
 
+    /// Records that a warning applies to the queue, exchange or other object with this name.
     mutating func warn(_ warning: SideEffects.Warning, of name: String) {
         effects.warnings[warning, default: []].insert(name)
     }
@@ -101,6 +109,8 @@ struct SideEffectFinder {
         edits.newExchanges[id] = exchange
     }
 
+    /// Gets the plans for converting these queues to quorum queues. For each conversion that has yet to begin, records
+    /// the new queue and its policy.
     private mutating func convert(_ ids: [QueueID]) throws(Part) {
         conversions = try topology.conversions(of: ids)
         for case .success(let plan) in conversions.map(\.plan) where plan.stage == .notBegun {
@@ -163,8 +173,10 @@ struct SideEffectFinder {
         return deletedBindings
     }
 
+    /// Removes a binding that the user has asked to remove, and warns if that breaks a consistent-hash exchange.
     private mutating func unbind(_ binding: BindingInfo) throws(Part) {
         try remove([binding])
+        // This binding is the change itself, so it is not listed as a side effect.
         effects.bindings.removeAll { $0 == binding }
         // A consistent-hash exchange has one entry in its ring per destination, and the first unbind removes it even if
         // other bindings to that destination remain.
@@ -175,8 +187,8 @@ struct SideEffectFinder {
         }
     }
 
-    /// Finds the queues and exchanges that still send to a deleted exchange.
-    private mutating func findOrphans() throws(Part) {
+    /// Warns about the queues whose dead-letter exchange is deleted, and the exchanges whose alternate exchange is.
+    private mutating func findSendersToDeletedExchanges() throws(Part) {
         for vhost in Set(edits.deletedExchanges.map(\.vhost)).sorted() {
             let deletedExchanges = edits.deletedExchanges
             func isDeleted(_ name: String?) -> Bool {
@@ -195,6 +207,8 @@ struct SideEffectFinder {
 
     // MARK: Connections
 
+    /// Records the effects of closing connections: their consumers are cancelled, their exclusive and auto-delete
+    /// queues are deleted, and their unacknowledged messages are requeued.
     private mutating func close(_ connections: [ConnectionInfo]) throws(Part) {
         var cancelledByQueue: [(QueueID, [ConsumerInfo])] = []
         for vhost in Set(connections.compactMap(\.vhost)).sorted() {
@@ -224,11 +238,10 @@ struct SideEffectFinder {
                 return closedNames.contains(connectionName)
             }
             if !cancelledConsumers.isEmpty { cancelledByQueue.append((queue.id, cancelledConsumers)) }
+            let hasUnknownConsumers = vhostConsumers == nil || queueConsumers.contains(where: \.hasUnknownConnection)
             if queue.exclusive == true {
                 try delete(exclusive: queue, consumedBy: queueConsumers, ifOwnerIsAmong: connections)
-            } else if queue.autoDelete == true,
-                vhostConsumers == nil || queueConsumers.contains(where: \.hasUnknownConnection)
-            {
+            } else if queue.autoDelete == true, hasUnknownConsumers {
                 warn(.unknownConsumers, of: queue.name)
             } else if !cancelledConsumers.isEmpty {
                 try cancel(cancelledConsumers, of: queueConsumers.count, on: queue)
@@ -237,6 +250,8 @@ struct SideEffectFinder {
         return cancelledByQueue
     }
 
+    /// Warns if cancelling these consumers may lose the messages that they hold, either because they use automatic
+    /// acks, or because one more requeue may exceed the queue's delivery limit.
     private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
         guard let queue = try topology.settings(of: id), queue.type != .stream else { return }
         if consumers.contains(where: { $0.ackRequired == false }) { warn(.automaticAcks, of: id.name) }
@@ -299,12 +314,15 @@ struct SideEffectFinder {
 
     // MARK: Policies
 
+    /// Records the effects of the policies that the changes set or clear.
     private mutating func applyPolicies() throws(Part) {
         // Every missing part makes the finder start over, so request all lists before matching any pattern.
         for vhost in edits.vhostsWithNewPolicies { try topology.requireLists(of: vhost) }
         for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost) }
     }
 
+    /// Compares the policy that each exchange and queue of a vhost has now with the one that it will get, and records
+    /// the effects of the differences.
     private mutating func applyPolicies(in vhost: String) throws(Part) {
         let broker = try topology.broker()
         let policies = try topology.policies(in: vhost)
@@ -312,7 +330,7 @@ struct SideEffectFinder {
         let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
         let replacedMirrorPolicies = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
-        try findExchangesWithNewPolicy(in: vhost, before: before, after: after)
+        try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
@@ -330,6 +348,7 @@ struct SideEffectFinder {
                 newlyLimitedQueues.append((queue.id, rules))
             }
         }
+        // The indexes ignore policies whose patterns they cannot evaluate, so the effects of those are unknown.
         for (policy, _) in before.ignoredPolicies + after.ignoredPolicies { warn(.unknownPattern, of: policy.name) }
         for (id, rules) in newlyLimitedQueues {
             // Add zero messages, to record only how many of the existing ones the new limit pushes out.
@@ -337,7 +356,8 @@ struct SideEffectFinder {
         }
     }
 
-    private mutating func findExchangesWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex)
+    /// Warns about the exchanges whose policy sets an alternate exchange or federation, and would no longer apply.
+    private mutating func warnOfReplacedExchangePolicies(in vhost: String, before: PolicyIndex, after: PolicyIndex)
         throws(Part)
     {
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
@@ -355,17 +375,17 @@ struct SideEffectFinder {
         _ policy: String?, to queue: QueueInfo, replacing mirrorPolicies: [PolicyInfo]
     ) {
         guard queue.type == .quorum else { return }
-        if mirrorPolicies.contains(where: { $0.isOperator || policy.exact == $0.name.exact }) {
-            warn(.appliesToQuorumQueues, of: queue.name)
-        }
+        // `policy` names only the ordinary policy, so any operator policy is assumed to match the queue.
+        let getsFormerMirrorPolicy = mirrorPolicies.contains { $0.isOperator || policy.exact == $0.name.exact }
+        if getsFormerMirrorPolicy { warn(.appliesToQuorumQueues, of: queue.name) }
     }
 
     /// Whether new rules give a queue a different length limit, and make it drop the messages above that limit.
     private func mayPushOutMessages(
         of queue: QueueInfo, from oldRules: QueueRules, to rules: QueueRules, on broker: EndpointCapabilities
     ) -> Bool {
-        // RabbitMQ gives a classic queue its new limit before its new overflow mode:
-        // findings/policy-drops-before-it-refuses.sh.
+        // RabbitMQ applies a classic queue's new limit before its new overflow mode. So a queue that is switched to
+        // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh).
         let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
         let hasSameLimits =
             rules.maxLength == oldRules.maxLength && rules.maxBytes == oldRules.maxBytes
@@ -376,41 +396,49 @@ struct SideEffectFinder {
 
     /// Warns that a different policy now applies to an object, unless the old policy is one that the user is changing.
     private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID) {
-        guard let old, old != new,
-            edits.policies[.init(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)] == nil
-        else { return }
+        guard let old, old != new else { return }
+        let oldPolicyKey = TopologyEdits.PolicyKey(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)
+        guard edits.policies[oldPolicyKey] == nil else { return }
         warn(.policyReplaced(old), of: object.name)
     }
 
+    /// Warns if the new rules shorten a queue's message TTL or its own expiry, or may shorten a stream's retention.
     private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
-        func shortened(_ key: String) -> Int? {
+        func loweredValue(_ key: String) -> Int? {
             guard let value = new[key]?.integerValue else { return nil }
             return value < (old[key]?.integerValue ?? .max) ? value : nil
         }
-        if let ttl = shortened("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
-        if let time = shortened("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
+        if let ttl = loweredValue("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
+        if let time = loweredValue("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
         let hasNewAge = new["max-age"] != nil && new["max-age"] != old["max-age"]
-        if queue.type == .stream, hasNewAge || shortened("max-length-bytes") != nil { warn(.retention, of: queue.name) }
+        if queue.type == .stream, hasNewAge || loweredValue("max-length-bytes") != nil {
+            warn(.retention, of: queue.name)
+        }
     }
 
     // MARK: Messages
 
+    /// The rules that a queue has after the changes; nil if it does not exist yet.
     private func rules(of id: QueueID) throws(Part) -> QueueRules? {
         if let rules = newRules[id] { return rules }
         return try topology.settings(of: id).map { QueueRules($0) }
     }
 
-    /// Adds ready messages to a queue that drops its oldest messages when full. Records the overflow, and queues it as
-    /// a batch of dead letters if the queue has a dead-letter exchange.
+    /// Adds `count` ready messages to a queue that drops its oldest messages when full. Records the overflow, and
+    /// follows it as a batch of dead letters if the queue has a dead-letter exchange.
+    ///
+    /// - Parameters:
+    ///   - isExact: False if `count` is only an estimate.
+    ///   - origins: The queues that have already dead-lettered these messages.
     private mutating func add(
         _ count: Int, to queue: QueueInfo, _ rules: QueueRules, isExact: Bool, after origins: Set<QueueID> = []
     ) throws(Part) {
-        guard let readyBefore = ready[queue.id] ?? queue.messagesReady else {
+        guard let readyBefore = readyCounts[queue.id] ?? queue.messagesReady else {
             return warn(.unknownCount, of: queue.name)
         }
         let total = [readyBefore, count].saturatedSum
         let excess = rules.excess(of: total, in: queue)
-        ready[queue.id] = total - excess
+        readyCounts[queue.id] = total - excess
         guard excess > 0 else { return }
         var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
         overflow.count = [overflow.count, excess].saturatedSum
@@ -426,7 +454,8 @@ struct SideEffectFinder {
         effects.overflows[queue.id] = overflow
     }
 
-    /// Queues a batch of dead letters for delivery, and records in `overflow` whether they reach another queue.
+    /// Adds a batch of dead letters to those that ``deliverBatches()`` will route, and records in `overflow` whether
+    /// they reach another queue.
     private mutating func deadLetter(
         _ batch: Batch, from queue: QueueInfo, updating overflow: inout SideEffects.Overflow
     ) throws(Part) {
@@ -439,26 +468,29 @@ struct SideEffectFinder {
         batches.append(batch)
     }
 
+    /// Routes each batch to its queues, and records the overflows and dead letters that result.
     private mutating func deliverBatches() throws(Part) {
         var batchIndex = 0
         // Delivering a batch may append more batches, if a target queue overflows in turn.
         while batchIndex < min(batches.count, Self.maxBatches) {
             let batch = batches[batchIndex]
             batchIndex += 1
-            for (id, isCertain) in try targets(of: batch).sorted(by: { $0.key < $1.key })
-            where !batch.origins.contains(id) {
+            let sortedTargets = try targets(of: batch).sorted { $0.key < $1.key }
+            for (id, isCertain) in sortedTargets where !batch.origins.contains(id) {
                 try deliver(batch, to: id, isExact: batch.isExact && isCertain)
             }
         }
     }
 
+    /// Adds a batch to one queue. A full queue either refuses the excess or pushes out older messages. If the batch
+    /// consists of dead letters, records how many of them the queue accepts and refuses.
     private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
         var refusedCount = 0
         if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.queueWithStatistics(id) {
             if rules.refusesWhenFull {
-                let total = [ready[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
+                let total = [readyCounts[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
                 refusedCount = min(batch.count, rules.excess(of: total, in: queue))
-                ready[id] = total - refusedCount
+                readyCounts[id] = total - refusedCount
             } else {
                 try add(batch.count, to: queue, rules, isExact: isExact, after: batch.origins)
             }
@@ -486,8 +518,8 @@ struct SideEffectFinder {
     /// The queues that a batch may reach. The value is true if the batch is certain to reach that queue.
     private func targets(of batch: Batch) throws(Part) -> [QueueID: Bool] {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
-        let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
-            name throws(Part) in
+        let routingKeys = batch.key.map { [Array($0.utf8)] }
+        let route = try Route(from: batch.exchange.name, keys: routingKeys) { name throws(Part) in
             try routingExchange(id(name))
         } hasQueue: { name throws(Part) in
             try topology.settings(of: id(name)) != nil || edits.newQueues[id(name)] != nil
@@ -499,6 +531,7 @@ struct SideEffectFinder {
     /// An exchange with the bindings that it has after the changes; nil if it does not exist then.
     private func routingExchange(_ id: ObjectID) throws(Part) -> RoutingExchange? {
         let newBindings = edits.newBindings.filter { $0.sourceID == id }
+        // A declaration takes effect only if no exchange has that name yet.
         if let info = edits.newExchanges[id], try topology.exchange(info.id) == nil {
             return RoutingExchange(info, alternate: info.alternateExchange, bindings: newBindings)
         }

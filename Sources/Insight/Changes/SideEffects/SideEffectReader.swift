@@ -16,6 +16,9 @@ struct SideEffectReader {
     let endpoint: any Inspecting
     var topology = TopologyExcerpt()
 
+    /// Predicts the side effects of making these changes together: the finder's results, the plans of moves and
+    /// conversions, and the findings that the audit would add.
+    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible.
     mutating func effects(of changes: [Change]) async throws(EndpointError) -> SideEffects {
         if let vhost = changes.lazy.compactMap(\.auditedVhost).first { await readAhead(in: vhost) }
         let finder = try await answer { topology throws(TopologyExcerpt.Part) in
@@ -39,13 +42,15 @@ struct SideEffectReader {
 
     /// Prefetches the lists that the audit will need, in two rounds of concurrent requests instead of one by one.
     private mutating func readAhead(in vhost: String) async {
-        guard (try? topology.queueCount(in: vhost)) == nil else { return }
+        let hasAlreadyRead = (try? topology.queueCount(in: vhost)) != nil
+        guard !hasAlreadyRead else { return }
         await topology.readAhead([.queueCount(vhost), .policies(vhost), .forwarders], at: endpoint)
         guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
         await topology.readAhead([.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))], at: endpoint)
     }
 
-    /// Evaluates `question` repeatedly, each time after reading the part of the topology that it lacked.
+    /// Returns the result of `question`. Whenever it throws a missing part of the topology, this reads that part from
+    /// the broker and asks again.
     private mutating func answer<Value>(_ question: (TopologyExcerpt) throws(TopologyExcerpt.Part) -> Value)
         async throws(EndpointError) -> Value
     {
@@ -69,6 +74,7 @@ struct SideEffectReader {
             effects.planDetails += plan.details
             return
         }
+        // Leave out the first line of each plan, which is only its summary.
         let linesByConversion = conversions.map { conversion in
             switch conversion.plan {
             case .success(let plan): Array(plan.lines.dropFirst())
@@ -84,12 +90,14 @@ struct SideEffectReader {
         }
     }
 
+    /// Reads the plan of each move, and adds its warnings and details to `effects`.
     private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
         async throws(EndpointError)
     {
         // If the orders only save several queues to files, skip their individual plans, because each plan would read
         // the whole vhost.
-        if orders.count > 1, orders.allSatisfy({ !$0.publishes && $0.safetyCopies != nil }) {
+        let onlySavesQueues = orders.allSatisfy { !$0.publishes && $0.safetyCopies != nil }
+        if orders.count > 1, onlySavesQueues {
             effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
             return
         }
@@ -113,6 +121,8 @@ struct SideEffectReader {
 
     // MARK: The audit
 
+    /// Audits a vhost as it is now and as it would be after the edits, and adds the new findings to `effects`. A vhost
+    /// with too many queues is recorded as not checked instead.
     private mutating func audit(_ vhost: String, after edits: TopologyEdits, into effects: inout SideEffects)
         async throws(EndpointError)
     {
@@ -130,7 +140,7 @@ struct SideEffectReader {
                 "the audit's rules (the vhost has more than \(Self.maxAuditedQueues.grouped) queues)")
             return
         }
-        for finding in after.findings(addedSince: before, on: broker) where !effects.alreadyNames(finding) {
+        for finding in after.findings(addedSince: before, on: broker) where !effects.alreadyReports(finding) {
             let isOfNewQueue = finding.subject.kind == .queue && edits.newQueues[finding.subject.id] != nil
             if isOfNewQueue, finding.severity < .critical {
                 effects.expectedFindings.append(finding)
@@ -153,10 +163,10 @@ struct SideEffectReader {
         let policies = PolicyIndex(definitions.policies, on: broker)
         for source in definitions.queues {
             let targets = futureTopology.deadLetterRoutes(of: source.name)?.routes.flatMap(\.queues) ?? []
+            // A target with a dead-letter exchange of its own, such as a retry queue, passes its messages on.
             for target in targets.compactMap(futureTopology.behaviour(of:)) where !target.hasDeadLetterExchange {
-                let queue = target.queue
-                guard edits.newQueues[source.id] != nil || edits.newQueues[queue.id] != nil else { continue }
-                warnOfLimits(on: target, by: policies, into: &effects)
+                let isEitherQueueNew = edits.newQueues[source.id] != nil || edits.newQueues[target.queue.id] != nil
+                if isEitherQueueNew { warnOfLimits(on: target, by: policies, into: &effects) }
             }
         }
     }
@@ -164,18 +174,15 @@ struct SideEffectReader {
     /// Warns about the policy and the operator policy of a dead-letter queue, if they make it drop messages.
     private func warnOfLimits(on target: QueueBehaviour, by policies: PolicyIndex, into effects: inout SideEffects) {
         let queue = target.queue
+        let subject = PolicySubject(queueType: queue.type)
         for isOperator in [false, true] {
-            guard
-                let policy = policies.matching(
-                    queue.id, PolicySubject(queueType: queue.type), isOperator: isOperator)
-            else { continue }
+            guard let policy = policies.matching(queue.id, subject, isOperator: isOperator) else { continue }
             let applicableKeys = Self.limitKeys.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
             let settings = applicableKeys.compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
             if settings.isEmpty { continue }
-            effects.warnings[
-                .deadLettersLimited(policy: policy.name, settings: settings.joined(separator: ", ")),
-                default: []
-            ].insert(queue.name)
+            let warning = SideEffects.Warning.deadLettersLimited(
+                policy: policy.name, settings: settings.joined(separator: ", "))
+            effects.warnings[warning, default: []].insert(queue.name)
         }
     }
 }
@@ -197,7 +204,7 @@ extension Change {
 extension SideEffects {
     /// Whether these side effects already report the problem that an audit finding describes, in which case the less
     /// precise finding is left out.
-    fileprivate func alreadyNames(_ finding: Finding) -> Bool {
+    fileprivate func alreadyReports(_ finding: Finding) -> Bool {
         let subject = finding.subject.id
         if finding.rule == .dropHead { return overflows[subject] != nil }
         return warnings.contains { warning, names in

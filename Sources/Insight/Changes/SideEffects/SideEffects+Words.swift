@@ -11,14 +11,16 @@ extension SideEffects {
             backlogSentences,
             Self.deletionSentence(exclusiveQueues, "exclusive queue"),
             Self.deletionSentence(autoDeleteQueues, "auto-delete queue"),
-            sentence(counting: droppingOverflows.mapValues(\.count)) {
-                "A length limit drops \($0) from the head of \($1)."
+            sentence(counting: droppingOverflows.mapValues(\.count)) { total, names in
+                "A length limit drops \(total) from the head of \(names)."
             },
-            sentence(counting: overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
-                "A length limit dead-letters \($0) from the head of \($1)."
+            sentence(counting: overflows.filter(\.value.isDeadLettered).mapValues(\.count)) { total, names in
+                "A length limit dead-letters \(total) from the head of \(names)."
             },
-            sentence(counting: refusedDeadLetters) { "A full queue rejects dead letters: \($0) sent to \($1)." },
-            sentence(counting: deadLetters) { "Dead-letters \($0) to \($1)." },
+            sentence(counting: refusedDeadLetters) { total, names in
+                "A full queue rejects dead letters: \(total) sent to \(names)."
+            },
+            sentence(counting: deadLetters) { total, names in "Dead-letters \(total) to \(names)." },
             Self.deletionSentence(exchanges.map(\.name), "auto-delete exchange"),
             warnings.sorted { $0.key < $1.key }.map { $0.key.sentence(about: Figures.some($0.value.sorted())) },
             Self.sentences(for: findings + expectedFindings),
@@ -29,16 +31,17 @@ extension SideEffects {
         return parts.flatMap { $0 }
     }
 
-    /// A sentence about the total of `counts` and the queues that it comes from; none if `counts` is empty.
-    private func sentence(counting counts: [QueueID: Int], _ sentence: (_ total: String, _ names: String) -> String)
+    /// One sentence about the number of messages in `counts`, or no sentence if `counts` is empty. `wording` gets the
+    /// total, such as "about 30 messages", and the names of the queues.
+    private func sentence(counting counts: [QueueID: Int], _ wording: (_ total: String, _ names: String) -> String)
         -> [String]
     {
-        let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "
+        let estimatePrefix = overflows.values.allSatisfy(\.isExact) ? "" : "about "
         // Queues with equal counts are sorted by their IDs.
         let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
         let names = largestFirst.map { $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "") }
-        let total = about + Array(counts.values).saturatedSum.counting("message")
-        return counts.isEmpty ? [] : [sentence(total, Figures.some(names))]
+        let total = estimatePrefix + Array(counts.values).saturatedSum.counting("message")
+        return counts.isEmpty ? [] : [wording(total, Figures.some(names))]
     }
 
     private static func deletionSentence(_ queues: [QueueInfo], _ noun: String) -> [String] {
@@ -48,10 +51,12 @@ extension SideEffects {
         return deletionSentence(queues.map(\.name), noun, " with \(messages)")
     }
 
+    /// A sentence such as "Also deletes 2 bindings: …", or no sentence if `names` is empty.
     private static func deletionSentence(_ names: [String], _ noun: String, _ contents: String = "") -> [String] {
         names.isEmpty ? [] : ["Also deletes \(names.count.counting(noun))\(contents): \(Figures.some(names))."]
     }
 
+    /// The sentences about deleted backlogs: one for all federation links, and one for all shovels.
     private var backlogSentences: [String] {
         let links = backlogs.filter { $0.forwarder.kind != .shovel }
         let shovels = backlogs.filter { $0.forwarder.kind == .shovel }.map(\.forwarder.id.name)
@@ -73,19 +78,18 @@ extension SideEffects {
             counts.count < links.count
             ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " at present"
         let names = links.map { "\($0.forwarder.title) in vhost \($0.forwarder.id.vhost)" }
-        let condition =
-            links.contains { $0.forwarder.deletesBacklog == true }
-            ? "" : ", unless its resource-cleanup-mode is never"
+        let isDeletionCertain = links.contains { $0.forwarder.deletesBacklog == true }
+        let condition = isDeletionCertain ? "" : ", unless its resource-cleanup-mode is never"
         return
             "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Nothing is kept for a link while it is stopped."
     }
 
-    /// One sentence for each rule.
+    /// One sentence for each audit rule, which describes the rule's first finding and counts the others.
     private static func sentences(for findings: [Finding]) -> [String] {
         findings.uniqued(on: \.rule).map { finding in
             let otherCount = findings.count { $0.rule == finding.rule } - 1
-            return
-                "New audit finding for \(finding.subject.title)\(otherCount > 0 ? " and \(otherCount.grouped) more" : ""): \(finding.loss)"
+            let others = otherCount > 0 ? " and \(otherCount.grouped) more" : ""
+            return "New audit finding for \(finding.subject.title)\(others): \(finding.loss)"
         }
     }
 }

@@ -104,7 +104,7 @@ package struct SideEffects: Hashable, Sendable {
         }
     }
 
-    /// The messages that are known to be destroyed.
+    /// The number of messages that are known to be destroyed.
     package var lostMessages: Int {
         let deletedCounts = (exclusiveQueues + autoDeleteQueues).compactMap(\.messages)
         let droppedCounts = overflows.values.filter { !$0.isDeadLettered }.map(\.count)
@@ -126,6 +126,7 @@ package struct SideEffects: Hashable, Sendable {
 
     /// Whether the changes have no side effects on any broker, so that nothing needs to be read.
     package static func areRuledOut(for changes: [Change]) -> Bool {
+        // Run the finder on an empty topology. It throws if the result depends on anything on the broker.
         guard let finder = try? SideEffectFinder(changes, in: TopologyExcerpt()) else { return false }
         return finder.effects == .empty && finder.edits.vhosts.isEmpty && finder.moves.isEmpty
     }

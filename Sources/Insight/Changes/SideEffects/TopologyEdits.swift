@@ -36,14 +36,19 @@ struct TopologyEdits {
 
     var vhostsWithNewPolicies: [String] { policies.keys.map(\.id.vhost).distinctNames.sorted() }
 
+    /// Whether the edits overwrite or clear this policy.
     func replaces(_ policy: PolicyInfo) -> Bool {
         policies[PolicyKey(id: policy.id, isOperator: policy.isOperator)] != nil
     }
 
+    /// The policies that a vhost has after the edits, given those that it has now.
     func applied(to old: [PolicyInfo], in vhost: String) -> [PolicyInfo] {
-        old.filter { !replaces($0) } + policies.values.compactMap { $0?.vhost.exact == vhost.exact ? $0 : nil }
+        let keptPolicies = old.filter { !replaces($0) }
+        let newPolicies = policies.values.compactMap { $0 }.filter { $0.vhost.exact == vhost.exact }
+        return keptPolicies + newPolicies
     }
 
+    /// The definitions that a vhost has after the edits, given those that it has now.
     func applied(to old: VhostDefinitions, in vhost: String, on broker: EndpointCapabilities) -> VhostDefinitions {
         var new = old
         new.policies = applied(to: old.policies, in: vhost)

@@ -8,10 +8,11 @@ import WarrenTopology
 /// Asking about a part that has not been read throws that `Part` as an error. ``SideEffectReader`` therefore requests
 /// only what the change can affect, and deleting one of 10,000 queues does not list them all.
 struct TopologyExcerpt: Sendable {
-    /// A part of the topology that must be read before a question can be answered. For a list, the string is its vhost.
+    /// A part of the topology that must be read before a question can be answered. The string is the name of a vhost,
+    /// except in `connection`, where it is the connection's name.
     enum Part: Error, Hashable {
         case settings(QueueID)
-        case figures(QueueID)
+        case statistics(QueueID)
         case owner(QueueID)
         case bindings(BindingScope)
         case queues(String)
@@ -44,12 +45,12 @@ struct TopologyExcerpt: Sendable {
     /// Queues with their statistics; nil for a queue that does not exist.
     private var measuredQueues: [QueueID: QueueInfo?] = [:]
     /// The vhosts of which every queue is in `measuredQueues`.
-    private var measuredVhosts: Set<String> = []
+    private var vhostsWithAllStatistics: Set<String> = []
     private var queuesByVhost: [String: [ObjectID: QueueInfo]] = [:]
     private var exchangesByVhost: [String: [ObjectID: ExchangeInfo]] = [:]
     private var bindingsByScope: [BindingScope: [BindingInfo]] = [:]
     /// The vhosts of which every binding is in `bindingsByScope`.
-    private var boundVhosts: Set<String> = []
+    private var vhostsWithAllBindings: Set<String> = []
     /// The consumers of each vhost; nil if the broker refuses to list them.
     private var consumersByVhost: [String: [ConsumerInfo]?] = [:]
     private var policiesByVhost: [String: [PolicyInfo]] = [:]
@@ -68,6 +69,7 @@ struct TopologyExcerpt: Sendable {
 
     // MARK: Questions
 
+    /// Returns `value`, or throws `part` if the value is nil because it has not been read yet.
     private func known<Value>(_ value: Value?, else part: Part) throws(Part) -> Value {
         guard let value else { throw part }
         return value
@@ -141,6 +143,7 @@ struct TopologyExcerpt: Sendable {
     /// This avoids the queue's statistics, which show the old policy for seconds after a change
     /// (findings/queue-reports-its-old-policy.sh).
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
+        // Look in the vhost's list if that has been read, and otherwise among the queues that were read individually.
         guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? singleQueues[id] else { throw .settings(id) }
         // The statistics are the only source for a user who may not read policies.
         let lacksPolicyDefinition = queue?.policy != nil && queue?.effectivePolicyDefinition == nil
@@ -150,7 +153,7 @@ struct TopologyExcerpt: Sendable {
     /// A queue with its statistics; nil if it does not exist.
     func queueWithStatistics(_ id: QueueID) throws(Part) -> QueueInfo? {
         if let queue = measuredQueues[id] { return queue }
-        guard measuredVhosts.contains(id.vhost) else { throw .figures(id) }
+        guard vhostsWithAllStatistics.contains(id.vhost) else { throw .statistics(id) }
         return nil
     }
 
@@ -158,7 +161,8 @@ struct TopologyExcerpt: Sendable {
     func owner(of queue: QueueInfo) throws(Part) -> String? {
         if let owner = queue.owner { return owner.name }
         if let owner = owners[queue.id] { return owner }
-        guard queue.id.hasPath, owners.count < Self.maxOwnerReads else { return nil }
+        // The owner takes a request for this one queue. Give up if that is impossible, or if there were too many.
+        guard queue.id.isAddressable, owners.count < Self.maxOwnerReads else { return nil }
         throw .owner(queue.id)
     }
 
@@ -175,7 +179,9 @@ struct TopologyExcerpt: Sendable {
 
     /// The bindings in a scope, except for the implicit ones of the default exchange.
     func bindings(_ scope: BindingScope) throws(Part) -> [BindingInfo] {
-        guard bindingsByScope[scope] != nil || boundVhosts.contains(scope.end.vhost) else { throw .bindings(scope) }
+        guard bindingsByScope[scope] != nil || vhostsWithAllBindings.contains(scope.end.vhost) else {
+            throw .bindings(scope)
+        }
         return (bindingsByScope[scope] ?? []).filter { !$0.source.isEmpty }
     }
 
@@ -193,7 +199,9 @@ struct TopologyExcerpt: Sendable {
 
     // MARK: Reading
 
-    /// Requests a missing part, or a larger one that contains it.
+    /// Requests a missing part, or a larger one that contains it. Where a prediction is possible without it, a part
+    /// that the user may not read counts as empty, and is noted in ``unreadable``.
+    /// - Throws: If the request fails for another reason, or if the part is indispensable.
     mutating func read(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
         do throws(EndpointError) {
             if let failure = failures[part] { throw failure }
@@ -212,7 +220,8 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Requests some lists concurrently, which saves round trips on a slow link.
+    /// Requests some lists concurrently, which saves round trips on a slow link. Each task fills its own copy of this
+    /// excerpt, and the copies are then merged. A failure is kept until ``read(_:at:)`` is asked for that part.
     mutating func readAhead(_ parts: [Part], at endpoint: any Inspecting) async {
         let original = self
         let copies = await withTaskGroup(of: TopologyExcerpt.self) { group in
@@ -238,7 +247,7 @@ struct TopologyExcerpt: Sendable {
         exchangesByVhost.merge(copy.exchangesByVhost) { $1 }
         policiesByVhost.merge(copy.policiesByVhost) { $1 }
         bindingsByScope.merge(copy.bindingsByScope) { $1 }
-        boundVhosts.formUnion(copy.boundVhosts)
+        vhostsWithAllBindings.formUnion(copy.vhostsWithAllBindings)
         failures.merge(copy.failures) { $1 }
     }
 
@@ -246,15 +255,15 @@ struct TopologyExcerpt: Sendable {
     /// vhost a". Returns nil if no prediction is possible without the part.
     private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
-        case .settings(let id), .figures(let id), .owner(let id):
-            measuredVhosts.insert(id.vhost)
+        case .settings(let id), .statistics(let id), .owner(let id):
+            vhostsWithAllStatistics.insert(id.vhost)
             owners[id] = .some(nil)
             return assumeEmpty(.queues(id.vhost))
         case .queues(let vhost), .queueCount(let vhost):
             queuesByVhost[vhost] = queuesByVhost[vhost] ?? [:]
             return "the queues of vhost \(vhost)"
         case .bindings(let scope):
-            boundVhosts.insert(scope.end.vhost)
+            vhostsWithAllBindings.insert(scope.end.vhost)
             return "the bindings of vhost \(scope.end.vhost)"
         case .exchanges(let vhost):
             exchangesByVhost[vhost] = [:]
@@ -272,6 +281,8 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
+    /// Fetches a part from the broker and stores it. The first connection, and the first few queues and lists of
+    /// bindings, are requested individually. After that, the whole list is requested instead.
     private mutating func request(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
         switch part {
         case .broker: capabilities = try await endpoint.capabilities()
@@ -292,16 +303,16 @@ struct TopologyExcerpt: Sendable {
             ).filteredCount
         case .settings(let id) where singleQueues.count < Self.maxSingleReads:
             try await requestSettings(of: id, at: endpoint)
-        case .figures(let id) where id.hasPath && measuredQueues.count < Self.maxSingleReads:
-            try await requestFigures(of: id, at: endpoint)
+        case .statistics(let id) where id.isAddressable && measuredQueues.count < Self.maxSingleReads:
+            try await requestStatistics(of: id, at: endpoint)
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
             owners[id] = .some(queue?.owner?.name)
             measuredQueues[id] = .some(queue)
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
-        case .figures(let id):
-            try await requestAllFigures(in: id.vhost, at: endpoint)
-        case .bindings(let scope) where scope.end.hasPath && bindingsByScope.count < Self.maxSingleReads:
+        case .statistics(let id):
+            try await requestAllStatistics(in: id.vhost, at: endpoint)
+        case .bindings(let scope) where scope.end.isAddressable && bindingsByScope.count < Self.maxSingleReads:
             bindingsByScope[scope] = try await endpoint.bindings(scope)
         case .bindings(let scope):
             try await requestAllBindings(in: scope.end.vhost, at: endpoint)
@@ -323,6 +334,7 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
+    /// Reads one queue without its statistics, or records that it does not exist.
     private mutating func requestSettings(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
         do throws(EndpointError) {
             let queue = try await endpoint.listedQueue(id, withStatistics: false)
@@ -332,18 +344,23 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    private mutating func requestFigures(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
+    /// Reads one queue with its statistics, and then corrects its message counts from a more recent list.
+    private mutating func requestStatistics(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
         measuredQueues[id] = .some(try await endpoint.existingQueue(id))
         let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
         updateCounts(from: try await endpoint.queues(request).items)
     }
 
-    private mutating func requestAllFigures(in vhost: String, at endpoint: any Inspecting) async throws(EndpointError) {
+    /// Reads every queue of a vhost with its statistics, and then corrects their message counts from a more recent
+    /// list.
+    private mutating func requestAllStatistics(in vhost: String, at endpoint: any Inspecting)
+        async throws(EndpointError)
+    {
         for queue in try await endpoint.everyQueue(vhost: vhost, withStatistics: true) {
             measuredQueues[queue.id] = queue
         }
         updateCounts(from: try await endpoint.everyQueue(vhost: vhost, withStatistics: false))
-        measuredVhosts.insert(vhost)
+        vhostsWithAllStatistics.insert(vhost)
     }
 
     /// Reads every binding of a vhost, and indexes the bindings by their source and by their destination.
@@ -353,7 +370,7 @@ struct TopologyExcerpt: Sendable {
         bindingsByScope.merge(Dictionary(grouping: all) { .fromExchange($0.sourceID) }) { $1 }
         bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
         bindingsByScope[.all(vhost: vhost)] = all
-        boundVhosts.insert(vhost)
+        vhostsWithAllBindings.insert(vhost)
     }
 
     /// Updates the message counts in `measuredQueues` from a list without statistics. Such a list is current, whereas
@@ -372,7 +389,8 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Adds the settings of policies where a list without statistics lacks them, as on RabbitMQ 3.10.
+    /// Returns the queues with `effectivePolicyDefinition` filled in from the vhost's policies, because RabbitMQ 3.10
+    /// omits it from a list without statistics. They are unchanged if the user may not read policies.
     private mutating func addingPolicies(
         to queues: [QueueInfo], in vhost: String, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [QueueInfo] {
@@ -411,6 +429,6 @@ extension BindingScope {
 }
 
 extension ObjectID {
-    /// Whether a URL can address the object. If not, it can be found only in a list.
-    fileprivate var hasPath: Bool { name.urlProblem == nil }
+    /// Whether a URL of the management API can address the object. If not, it can be found only in a list.
+    fileprivate var isAddressable: Bool { name.urlProblem == nil }
 }

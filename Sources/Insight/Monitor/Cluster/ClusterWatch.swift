@@ -56,11 +56,13 @@ struct ClusterWatch: Sendable {
     private var membersReadAt: Duration?
     /// What the broker reported about itself while its overview was stalled.
     private var identity: EndpointCapabilities?
-    private var hasOtherRelease = false
+    /// Whether the last list of nodes showed other versions than the one before. The next plan then reconnects.
+    private var hasSeenUpgrade = false
+    /// Until this time the statistics may count a queue twice (see ``recountTime``).
     private var recountUntil = Duration.zero
-    private var heldSince = Duration.zero
+    private var listsSuspendedAt = Duration.zero
     /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
-    private var suspectUntil = Duration.zero
+    private var mayRepeatListsUntil = Duration.zero
     /// The hash of the last answer for each list that the broker may repeat.
     private var fingerprints: [Query: Int] = [:]
 
@@ -74,7 +76,7 @@ struct ClusterWatch: Sendable {
         return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
     }
 
-    /// The watched quorum queues with several members, as they are known now.
+    /// The watched quorum queues with several members; empty if the broker cannot report the status of members.
     private func replicatedQueues(_ contact: Contact) -> [QueueLeadership] {
         guard contact.broker?.changesReplicas == true else { return [] }
         return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
@@ -85,12 +87,15 @@ struct ClusterWatch: Sendable {
 
     // MARK: Around each event
 
+    /// Moves the cluster log's clock to `now`, and tells the observer how often it will get a list of nodes. That
+    /// interval is 0 while the nodes are polled individually, because it does not apply then.
     mutating func advance(to now: Duration, _ state: MonitorState) {
         observer.nodeListInterval = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
         observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
     }
 
-    /// The time at which the pending list of nodes, or the first overview, becomes so late that a node may be silent.
+    /// The time at which the pending request for the list of nodes, or for the capabilities while connecting, becomes
+    /// so late that a node may be silent. Nil if no such request is pending, or if single nodes may not be polled.
     func lateTime(_ contact: Contact, _ scheduler: Scheduler) -> Duration? {
         let slot = scheduler[contact.isConnected ? .nodes : .capabilities]
         guard mayAskNodes, slot.isInFlight else { return nil }
@@ -101,7 +106,8 @@ struct ClusterWatch: Sendable {
     /// chooses the questions to send to individual nodes.
     mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
         var plan = Plan()
-        if exchange(&hasOtherRelease, with: false) {
+        // An upgraded broker may have other capabilities, so reconnect to the same endpoint to read them again.
+        if exchange(&hasSeenUpgrade, with: false) {
             contact.switchEndpoint(to: contact.endpoint)
             plan.startsOver = true
         }
@@ -109,14 +115,15 @@ struct ClusterWatch: Sendable {
         let isLate = if let lateAt = lateTime(contact, scheduler) { lateAt <= now } else { false }
         // While a node is silent, the first overview does not arrive, so other requests must identify that node.
         let isFirstAnswerLate = isLate && contact.broker == nil
-        let isStartupStalled = isFirstAnswerLate || contact.hasProvisionalCapabilities
-        let isFirstLook = !hasOverview && isStartupStalled
-        observer.isAsked = isFirstLook || asksNodes(contact)
+        let hasFirstRequestStalled = isFirstAnswerLate || contact.hasProvisionalCapabilities
+        let isStalledAtStartup = !hasOverview && hasFirstRequestStalled
+        observer.isAsked = isStalledAtStartup || asksNodes(contact)
 
         guard observer.isAsked else { return plan }
         let cluster = observer.cluster
         let queues = replicatedQueues(contact)
-        if isFirstLook, cluster.hasHangingLists, !contact.hasProvisionalCapabilities, let identity {
+        // The overview will not arrive while lists hang, so carry on with what a node has reported about the broker.
+        if isStalledAtStartup, cluster.hasHangingLists, !contact.hasProvisionalCapabilities, let identity {
             contact.assume(identity)
         }
         if takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now) { plan.startsOver = true }
@@ -124,7 +131,8 @@ struct ClusterWatch: Sendable {
         let situation = NodeWatch.Situation(
             cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues,
             leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: contact.endpoint, isListLate: isLate,
-            isFirstLook: isFirstLook, needsIdentity: isFirstLook && identity == nil, roundTrip: scheduler.link.roundTrip
+            isStalledAtStartup: isStalledAtStartup, needsIdentity: isStalledAtStartup && identity == nil,
+            roundTrip: scheduler.link.roundTrip
         )
         let (questions, wakeTime) = nodeWatch.plan(situation, at: now)
         plan.questions = questions
@@ -145,13 +153,10 @@ struct ClusterWatch: Sendable {
             hasLeaders: hasReplicatedQueues && nodeWatch.getsMembers)
         let betterEndpoint = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
         guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
+
+        if precautions.suspendsLists, !previousPrecautions.suspendsLists { listsSuspendedAt = now }
         let areListsResumed = previousPrecautions.suspendsLists && !precautions.suspendsLists
-        if precautions.suspendsLists, !previousPrecautions.suspendsLists { heldSince = now }
-        // RabbitMQ caches a slow answer for longer, so distrust its lists in proportion to how long they were
-        // suspended.
-        if areListsResumed { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
-        // Reconnect to the same endpoint, so that its real capabilities replace the provisional ones.
-        if areListsResumed, contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
+        if areListsResumed { resumeLists(&contact, at: now) }
         if let betterEndpoint { contact.switchEndpoint(to: betterEndpoint) }
         // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
         // cluster.
@@ -162,7 +167,20 @@ struct ClusterWatch: Sendable {
         return areListsResumed || betterEndpoint != nil
     }
 
+    /// Called when lists may be requested again after they were suspended.
+    private mutating func resumeLists(_ contact: inout Contact, at now: Duration) {
+        // RabbitMQ caches a slow answer for longer, so distrust its lists in proportion to how long they were
+        // suspended.
+        let suspendedFor = now - listsSuspendedAt
+        mayRepeatListsUntil = max(mayRepeatListsUntil, now + suspendedFor * Self.cacheFactor)
+        // Reconnect to the same endpoint, so that its real capabilities replace the provisional ones.
+        if contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
+    }
+
     /// Copies the watched queues, the cluster log and the known leaders into the state.
+    ///
+    /// - Parameter leadershipInterval: How often the scheduler requests the leaders. It limits the precision of a
+    ///   polled log, unless the individual nodes report the leaders.
     func write(to state: inout MonitorState, leadershipInterval: Duration, at now: Duration) {
         state.watched = watched
         state.watchedByUser = watchList.added
@@ -176,6 +194,7 @@ struct ClusterWatch: Sendable {
             // whereas the broker's timeline uses the broker's clock.
             state.clusterLog = ClusterLog()
         }
+        // Unless the individual nodes report the leaders, the answer to the scheduler's request has set them.
         guard precautions.hasLeaders else { return }
         let isLate = !state.isPaused && membersReadAt.map { now - $0 > Self.membersLifetime } == true
         state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
@@ -189,6 +208,7 @@ struct ClusterWatch: Sendable {
         timelineAskedAt = nil
         // If the nodes are polled individually, their heartbeats show the loss of contact.
         if !observer.isAsked { observer.loseContact() }
+        // With a single address the same endpoint is tried again, so what it has reported stays valid.
         guard state.endpoints.count > 1 else { return }
         state.faults.value = nil
         state.leadership.value = nil
@@ -198,7 +218,7 @@ struct ClusterWatch: Sendable {
     private mutating func forgetCluster(_ state: inout MonitorState) {
         state.clusterLog = ClusterLog()
         observer = ClusterObserver()
-        followWatchList()
+        applyWatchList()
     }
 
     // MARK: The watched queues
@@ -206,12 +226,13 @@ struct ClusterWatch: Sendable {
     /// Sets the user's choice of queues; nil for the automatic choice.
     mutating func choose(_ queues: [QueueID]?) {
         watchList.choose(queues)
-        followWatchList()
+        applyWatchList()
     }
 
+    /// Puts the queues of a running probe at the top of the watch list, and removes them once the probe has ended.
     mutating func watchQueues(of probe: ProbeReading) {
         watchList.probed = probe.hasEnded ? [] : probe.queues.map { QueueID(vhost: probe.name.vhost, name: $0.name) }
-        followWatchList()
+        applyWatchList()
     }
 
     /// Updates the watch list and the known leaders from queues that were read in full.
@@ -231,22 +252,25 @@ struct ClusterWatch: Sendable {
         observer.watch(watched)
     }
 
+    /// Moves the queues that are affected by unavailable nodes to the top of the watch list.
     private mutating func watchAffectedQueues(_ state: MonitorState) {
         let cluster = state.recordsTimeline ? state.cluster : observer.cluster
         watchList.findAffected(state.queues.value?.items ?? [], down: Set(cluster.nodes.filter(\.isAway).map(\.name)))
-        followWatchList()
+        applyWatchList()
     }
 
-    private mutating func followWatchList() {
+    /// Starts following the queues that the watch list now chooses. Call this after changing `watchList`.
+    private mutating func applyWatchList() {
         watched = watchList.queues
         observer.watch(watched)
     }
 
     // MARK: Answers
 
-    /// Whether an answer only repeats the last one, from RabbitMQ's cache.
+    /// Whether an answer only repeats the last one from RabbitMQ's cache, as can happen for a while after lists have
+    /// hung. Only lists of connections and channels are checked. The answer's hash is kept for the next call.
     mutating func isRepeated(_ answer: Answer, to query: Query, at now: Duration) -> Bool {
-        guard now < suspectUntil else { return false }
+        guard now < mayRepeatListsUntil else { return false }
         let fingerprint: Int
         switch answer {
         case .connections(let page) where !page.items.isEmpty: fingerprint = page.hashValue
@@ -256,7 +280,8 @@ struct ClusterWatch: Sendable {
         return fingerprints.updateValue(fingerprint, forKey: query) == fingerprint
     }
 
-    /// Handles the answer to one of the scheduler's requests.
+    /// Records what the answer to one of the scheduler's requests says about the cluster. Any other answer only proves
+    /// that the broker responds.
     mutating func receive(
         _ answer: Answer, askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
@@ -279,7 +304,7 @@ struct ClusterWatch: Sendable {
         }
     }
 
-    /// Handles the answer of a single node.
+    /// Records the answer to a question that was sent to a single node, as evidence about the nodes and the leaders.
     mutating func receiveNodeAnswer(
         _ question: NodeWatch.Question, _ answer: NodeWatch.Answer, _ state: inout MonitorState, at now: Duration
     ) {
@@ -293,16 +318,18 @@ struct ClusterWatch: Sendable {
             }
         case .nodes(let nodes):
             let missedNodes = nodes.filter { $0.running == false }.map(\.name)
-            record(
-                NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missedNodes), during: askedAt...now,
-                &state)
+            let answeringNode = node(at: question.endpoint, missing: missedNodes)
+            record(NodeSignal.Answer(nodes), by: answeringNode, during: askedAt...now, &state)
         case .members(let statuses):
             record(members: statuses, from: question.endpoint, during: askedAt...now, &state)
         case .terms(let terms): observer.record(terms: terms, from: askedAt.inMilliseconds)
         case .depths(let entries): store(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:
+            // This failure is evidence too: before RabbitMQ 4.3, the request fails when a member's node is gone.
             record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
-        case .failed(let error): if let error, !error.isUnanswered { observer.recordResponse() }
+        case .failed(let error):
+            // Even an error proves that the broker responds, if the broker has sent it.
+            if let error, !error.isUnanswered { observer.recordResponse() }
         }
     }
 
@@ -321,6 +348,8 @@ struct ClusterWatch: Sendable {
         for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
     }
 
+    /// Stores the scheduler's list of nodes, and records it as evidence about the cluster. A list from a stray node,
+    /// which has left the cluster and lists only itself, counts as evidence but does not replace the stored list.
     private mutating func store(
         _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
@@ -338,12 +367,14 @@ struct ClusterWatch: Sendable {
         record(list: answer, during: askedAt...now, contact, &state)
         guard !isStray else { return }
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
-        hasOtherRelease =
+        hasSeenUpgrade =
             !previousReleases.isEmpty && !state.releases.isEmpty && previousReleases != state.releases
             && !precautions.suspendsLists
         state.history.record(nodes: nodes, at: now)
     }
 
+    /// Merges a timeline that the broker has recorded into the cluster log, and updates the watch list from it.
+    /// `requestedQueues` are the queues that this console asked the broker to watch; nil if it did not ask.
     private mutating func store(
         _ timeline: ClusterTimeline, watching requestedQueues: [QueueID]?, _ state: inout MonitorState
     ) {
@@ -356,7 +387,7 @@ struct ClusterWatch: Sendable {
         {
             // Discard this timeline, because merging it would drop the confirms of queues that stay on the watch list.
             // A timeline for the new watch list is requested at once.
-            return followWatchList()
+            return applyWatchList()
         }
         let previousNodes = state.cluster.nodes
         state.clusterLog.noteGap(before: timeline)
@@ -365,7 +396,7 @@ struct ClusterWatch: Sendable {
         if state.cluster.nodes != previousNodes { watchAffectedQueues(state) }
     }
 
-    /// Updates the counts in the existing rows of queues.
+    /// Updates the rows of the queue list with counts from Prometheus, while the request for the list itself hangs.
     private func store(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
         guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
         let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
@@ -377,7 +408,8 @@ struct ClusterWatch: Sendable {
         state.history.record(counts: page.items.filter { counts[$0.id] != nil }, at: now)
     }
 
-    /// Notes which node has answered at an endpoint.
+    /// Notes which node has answered at an endpoint; nil for an unknown node. If several nodes turn out to share the
+    /// endpoint, the evidence that was attributed to one of them is discarded.
     private mutating func identify(_ node: String?, at endpoint: Int) {
         if let mistaken = nodeWatch.identify(node, at: endpoint) { observer.forget(mistaken) }
     }
@@ -389,12 +421,15 @@ struct ClusterWatch: Sendable {
         return nodeWatch.node(at: endpoint) ?? ""
     }
 
+    /// Records the scheduler's list of nodes as evidence, unless the broker records its own timeline. If the nodes can
+    /// be polled individually, a slow list is ignored, because it may describe an earlier state.
     private mutating func record(
         list: NodeSignal.Answer, during time: ClosedRange<Duration>, _ contact: Contact, _ state: inout MonitorState
     ) {
         guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
         let recentPart = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
-        guard mayAskNodes, contact.broker?.product == .rabbitMQ, listedNodes.count > 1 || asksNodes(contact) else {
+        let canPollNodes = mayAskNodes && contact.broker?.product == .rabbitMQ
+        guard canPollNodes, listedNodes.count > 1 || asksNodes(contact) else {
             // This list is the only evidence, so it counts however slow it was.
             return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
         }
@@ -405,6 +440,8 @@ struct ClusterWatch: Sendable {
         record(list, by: answeringNode, during: time, &state)
     }
 
+    /// Passes one node's answer to the observer, and keeps it for recordings. `node` is empty if it is not known who
+    /// answered, and `time` runs from the question to the answer.
     private mutating func record(
         _ answer: NodeSignal.Answer, by node: String, during time: ClosedRange<Duration>, _ state: inout MonitorState
     ) {

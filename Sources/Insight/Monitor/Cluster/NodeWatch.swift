@@ -25,7 +25,9 @@ struct NodeWatch: Sendable {
             case members
             /// The list of nodes without its statistics.
             case nodes
+            /// The Raft terms of the quorum queues, from this node's Prometheus metrics.
             case terms(node: String)
+            /// The queues' message counts, from the Prometheus metrics of `nodes`.
             case depths
         }
 
@@ -62,8 +64,9 @@ struct NodeWatch: Sendable {
         var endpoint: Int
         /// Whether the scheduler's request for the list of nodes, or its first request to the endpoint, is overdue.
         var isListLate = false
-        /// Whether no overview has come yet.
-        var isFirstLook = false
+        /// Whether the monitor has no overview yet because its first request has stalled, as when a node is silent.
+        var isStalledAtStartup = false
+        /// Whether the broker's product and capabilities must be asked for, because the overview has not revealed them.
         var needsIdentity = false
         /// How long the quickest answers take.
         var roundTrip = Duration.zero
@@ -131,8 +134,8 @@ struct NodeWatch: Sendable {
     /// The maximum number of additional questions of one kind in flight while an earlier one is overdue. It applies if
     /// there is only one address, which may be a load balancer.
     private static let maxExtra = 7
-    /// The maximum number of unanswered questions of one kind that are sent in quick succession, each as soon as the
-    /// previous one is overdue. Further ones are sent once a second.
+    /// While fewer than this many questions of one kind are unanswered, the next is sent as soon as the previous one is
+    /// overdue. After that, they are sent once a second.
     private static let maxQuickQuestions = 4
     /// A single address may be a load balancer until this many answers in a row have named the same node.
     private static let trustAfter = 6
@@ -152,7 +155,7 @@ struct NodeWatch: Sendable {
 
     init(endpoints: Int) { sites = [Site](repeating: Site(), count: endpoints) }
 
-    /// The node behind an endpoint; nil if that is not known.
+    /// The node behind an endpoint; nil if that is not known, or if the address may be a load balancer's.
     func node(at endpoint: Int) -> String? {
         let site = sites[endpoint]
         let mayBeBalancer = sites.count == 1 && site.answers < Self.trustAfter
@@ -197,7 +200,8 @@ struct NodeWatch: Sendable {
         }
     }
 
-    /// Records the answer to a question, and returns when the question was asked.
+    /// Marks a question as answered, and returns when it was asked. After a failure or a costly answer, this also
+    /// delays the next question of that kind.
     mutating func finish(_ question: Question, _ answer: Answer, at now: Duration) -> Duration {
         var slot = slots[Lane(question)] ?? Slot()
         let askedAt = slot.askedAt ?? now
@@ -224,7 +228,8 @@ struct NodeWatch: Sendable {
         return askedAt
     }
 
-    /// The questions that are due, and when to plan again.
+    /// Returns the questions that are due and when to plan again, and marks those questions as in flight. Heartbeats go
+    /// to all nodes, but other questions skip an endpoint whose last heartbeat failed.
     mutating func plan(_ situation: Situation, at now: Duration) -> (questions: [Question], wake: Duration) {
         var plan = Plan(now: now, wake: now + Self.interval)
         let cluster = situation.cluster
@@ -236,16 +241,18 @@ struct NodeWatch: Sendable {
             return heartbeat == nil || heartbeat == .answers
         }
         for index in responsiveEndpoints { askWhoAnswers(at: index, situation, &plan) }
+
         let isLate = checkForLateAnswer(situation, &plan)
         let isAlert =
             isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
             || !cluster.cutLinks.isEmpty
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
         let urgency = Urgency(pace: pace, isAlert: isAlert, isElecting: isElecting)
-        for index in responsiveEndpoints.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
-            askForNodesAndMembers(at: index, situation, urgency, &plan)
-        }
+        // While all is well only one endpoint is asked for members, so this order makes the endpoints take turns.
+        let longestWaitingFirst = responsiveEndpoints.sorted { askedAt(.members, $0) < askedAt(.members, $1) }
+        for index in longestWaitingFirst { askForNodesAndMembers(at: index, situation, urgency, &plan) }
         queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
+
         let mayBeAboutToElect = isLate && !cluster.hasHangingLists
         askForMetrics(situation, expectsElection: isElecting || mayBeAboutToElect, &plan)
         return (plan.questions, plan.wake)
@@ -266,20 +273,22 @@ struct NodeWatch: Sendable {
         at index: Int, _ situation: Situation, _ urgency: Urgency, _ plan: inout Plan
     ) {
         let queues = nextQueues(situation, at: index, isElecting: urgency.isElecting)
+        // If the members of these queues reveal the state of every node, the list of nodes is needed less often.
         let coveredNodes = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
         let coversAll =
             getsMembers && !queues.isEmpty && coveredNodes.isSuperset(of: situation.cluster.nodes.map(\.name))
         let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
-        askBesideLate(
+        askWithoutWaiting(
             Question(kind: .nodes, endpoint: index), every: urgency.isAlert ? urgency.pace : calmInterval, &plan)
         // While the cluster is healthy, ask only one node per interval for the members of queues.
         if let lastAskedAt = membersAskedAt, !urgency.isAlert, plan.now < lastAskedAt + Self.interval {
             plan.wake = min(plan.wake, lastAskedAt + Self.interval)
             return
         }
-        guard !queues.isEmpty || situation.isFirstLook else { return }
+        // At startup no queues are known yet. A question without queues then uses any quorum queue.
+        guard !queues.isEmpty || situation.isStalledAtStartup else { return }
         let question = Question(kind: .members, endpoint: index, queues: queues.map(\.id))
-        let wasAsked = askBesideLate(question, every: urgency.isElecting ? Self.shortInterval : urgency.pace, &plan)
+        let wasAsked = askWithoutWaiting(question, every: urgency.isElecting ? Self.shortInterval : urgency.pace, &plan)
         guard wasAsked else { return }
         membersAskedAt = plan.now
         for queue in queues { queuesAskedAt[queue.id] = plan.now }
@@ -302,11 +311,13 @@ struct NodeWatch: Sendable {
         }
     }
 
-    /// Asks an endpoint for the broker's identity if that is needed, and for the name of the node behind it.
+    /// Asks an endpoint for the broker's identity if that is needed, and for the name of the node behind it. The name
+    /// is requested often until enough answers agree on it, and rarely after that.
     private mutating func askWhoAnswers(at endpoint: Int, _ situation: Situation, _ plan: inout Plan) {
         if situation.needsIdentity {
-            askBesideLate(Question(kind: .identity, endpoint: endpoint), every: Self.interval, &plan)
+            askWithoutWaiting(Question(kind: .identity, endpoint: endpoint), every: Self.interval, &plan)
         }
+        // The name comes from the overview, which would hang like the lists.
         guard !situation.cluster.hasHangingLists, !situation.cluster.nodes.isEmpty else { return }
         let site = sites[endpoint]
         let isKnown = site.isShared || node(at: endpoint) != nil
@@ -331,6 +342,7 @@ struct NodeWatch: Sendable {
         let isElecting: Bool
     }
 
+    /// The result of one call of `plan(_:at:)` while it is being built.
     private struct Plan {
         let now: Duration
         var wake: Duration
@@ -338,7 +350,7 @@ struct NodeWatch: Sendable {
     }
 
     /// Adds the question to the plan if it is due and its previous instance has been answered. Returns whether it was
-    /// added.
+    /// added. If the question is not due yet, the plan gets a wake-up for the time when it will be.
     @discardableResult private mutating func ask(_ question: Question, every interval: Duration, _ plan: inout Plan)
         -> Bool
     {
@@ -352,9 +364,11 @@ struct NodeWatch: Sendable {
     }
 
     /// Like `ask`, but if it is not known which node answers at the endpoint, the question is repeated even while
-    /// earlier ones are unanswered. A load balancer may have sent those to a silent node.
+    /// earlier ones are unanswered. A load balancer may have sent those to a silent node. Each repetition takes a
+    /// ``Lane`` of its own, so the number of lanes limits how many are in flight.
     @discardableResult
-    private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
+    private mutating func askWithoutWaiting(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool
+    {
         guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
         let extraLaneCount = sites.count == 1 ? Self.maxExtra : 1
         let lanes = (0...extraLaneCount).map { extra in
@@ -366,15 +380,17 @@ struct NodeWatch: Sendable {
         // for the broker's identity needs only one answer.
         let openCount = lanes.count(where: \.slot.isOpen)
         let followsQuickly = openCount < Self.maxQuickQuestions && question.kind != .identity
-        let pauseBesideLate = followsQuickly ? Self.lateAfter : Self.interval
-        let pause = openCount == 0 ? interval : pauseBesideLate
+        let pauseWhileUnanswered = followsQuickly ? Self.lateAfter : Self.interval
+        let pause = openCount == 0 ? interval : pauseWhileUnanswered
         let due = lanes.map { $0.slot.dueTime(after: pause) }.max() ?? .zero
         guard let freeLane = lanes.first(where: { !$0.slot.isOpen }) else { return false }
         if due > plan.now { plan.wake = min(plan.wake, due) }
-        return due <= plan.now && ask(freeLane.question, every: .zero, &plan)
+        guard due <= plan.now else { return false }
+        return ask(freeLane.question, every: .zero, &plan)
     }
 
-    /// One heartbeat for each node that has an address, and for each address whose node is not known.
+    /// The heartbeats to send, at most one for each node: first to each endpoint, and then to each neighbour, which is
+    /// a node that has no endpoint of its own and is reached at the address of its listener.
     private var heartbeats: [Question] {
         var coveredNodes: Set<String> = []
         var questions: [Question] = []
@@ -405,8 +421,8 @@ struct NodeWatch: Sendable {
         else {
             return []
         }
-        guard let observer = node(at: endpoint) else { return [firstQueue] }
-        return [firstQueue] + longestWaitingFirst.covering(\.members, beside: firstQueue.members + [observer])
+        guard let askedNode = node(at: endpoint) else { return [firstQueue] }
+        return [firstQueue] + longestWaitingFirst.covering(\.members, beside: firstQueue.members + [askedNode])
     }
 }
 
@@ -430,8 +446,8 @@ extension Array {
 extension NodeWatch.Answer {
     /// Joins the statuses of several quorum queues. A queue that was deleted or has not answered is left out.
     ///
-    /// - Throws: The broker's error if it has failed for any queue, and otherwise the first error if no queue has
-    ///   answered.
+    /// - Throws: The server error if any request failed with status 500, and otherwise the first error if all requests
+    ///   failed.
     init(joining results: [(QueueID, Result<[ReplicaStatus], EndpointError>)]) throws(EndpointError) {
         var statuses: [QueueID: [ReplicaStatus]] = [:]
         var errors: [EndpointError] = []
@@ -448,7 +464,7 @@ extension NodeWatch.Answer {
 }
 
 extension NodeWatch.Question {
-    /// Sends the question.
+    /// Sends the question. An error is returned as `.failed`, and so is a question that the endpoint does not support.
     func ask(_ source: any Inspecting) async -> NodeWatch.Answer {
         guard let endpoint = source as? any NodeAsking else { return .failed(nil) }
         do throws(EndpointError) {
@@ -458,13 +474,11 @@ extension NodeWatch.Question {
             case .identity: return .identity(try await endpoint.identity())
             case .nodes: return .nodes(try await endpoint.bareNodes())
             case .members:
-                guard queues.isEmpty else {
-                    let results = await queues.mapAtOnce { queue throws(EndpointError) in
-                        try await endpoint.members(of: queue)
-                    }
-                    return try NodeWatch.Answer(joining: Array(zip(queues, results)))
+                if queues.isEmpty { return try await Self.membersOfAnyQueue(at: endpoint) }
+                let results = await queues.mapAtOnce { queue throws(EndpointError) in
+                    try await endpoint.members(of: queue)
                 }
-                return try await Self.membersOfAnyQueue(at: endpoint)
+                return try NodeWatch.Answer(joining: Array(zip(queues, results)))
             case .terms(let node): return await endpoint.terms(on: node).map { .terms($0) } ?? .failed(nil)
             case .depths: return await endpoint.depths(on: nodes).map { .depths($0) } ?? .failed(nil)
             }

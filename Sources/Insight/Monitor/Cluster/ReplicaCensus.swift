@@ -21,6 +21,8 @@ package struct ReplicaCensus: Sendable {
         PolledList("replicas") { endpoint, _ throws(EndpointError) in try await read(endpoint, around: node) }
     }
 
+    /// Lists all queues, and then requests the member status of the replicated quorum queues on `node`, a few at a
+    /// time.
     private static func read(_ endpoint: any Inspecting, around node: String) async throws(EndpointError) -> Self {
         let user = try await endpoint.capabilities().user
         let vhosts = try await endpoint.vhosts()

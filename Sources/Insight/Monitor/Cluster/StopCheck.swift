@@ -57,16 +57,18 @@ package struct StopCheck: Hashable, Sendable {
         let queues = census.value?.placedQueues ?? []
         // Count a starting node as down, because it may never finish starting.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
+        // A queue without a list of members, such as a classic queue, may be on the node too.
         let hostedQueues = queues.filter { $0.members?.contains(node) != false }
         impact = FaultImpact(of: .node(node, .crash), queues: hostedQueues, nodes: nodes, links: state.cluster.cutLinks)
-        let objections =
-            [
-                Self.absence(of: node, state.cluster)
-                    ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
-                Self.unsteadiness(beside: node, state.clusterLog), Self.doubt(about: node, census, state),
-            ].compactMap { $0 }
-            + Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
-        self.objections = Answer.allCases.flatMap { answer in objections.filter { $0.answer == answer } }
+
+        let clusterObjections: [Objection?] = [
+            Self.absence(of: node, state.cluster) ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
+            Self.unsteadiness(beside: node, state.clusterLog),
+            Self.doubt(about: node, census, state),
+        ]
+        let queueObjections = Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
+        let unsorted = clusterObjections.compactMap { $0 } + queueObjections
+        self.objections = Answer.allCases.flatMap { answer in unsorted.filter { $0.answer == answer } }
     }
 
     /// The reasons why a restarted node has not caught up yet. Empty once the node is running and all its queue members
@@ -79,7 +81,8 @@ package struct StopCheck: Hashable, Sendable {
         let lag =
             laggingQueues.isEmpty
             ? nil : Objection(answer: .wait, reason: "its members of \(laggingQueues.names) have not caught up")
-        return [lag, gap(in: census, state)].compactMap { $0 } + unverifiedReplicas(hostedQueues, census.value)
+        return [lag, incompleteness(of: census, state)].compactMap { $0 }
+            + unverifiedReplicas(hostedQueues, census.value)
     }
 
     // MARK: The nodes
@@ -163,7 +166,8 @@ package struct StopCheck: Hashable, Sendable {
                     ? "the state of \(other.name) is not known" : "\(other.name) is \(other.state.rawValue)")
         }
         if cluster.lacksMajority { return unknown("the cluster has no majority now") }
-        if let gap = gap(in: census, state) { return gap }
+        if let objection = incompleteness(of: census, state) { return objection }
+        // The stopped node's own links and data do not matter, only those of the nodes that remain.
         if let link = cluster.unconfirmedLinks.first(where: { !$0.contains(node) }) {
             return unknown("it is not known whether \(link[0]) and \(link[1]) can reach each other")
         }
@@ -174,7 +178,7 @@ package struct StopCheck: Hashable, Sendable {
 
     /// Returns an objection if the list of queues is missing, incomplete or old, so that it may not show where every
     /// queue is stored now.
-    private static func gap(in census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
+    private static func incompleteness(of census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
         if state.cluster.hasHangingLists {
             return Objection(answer: .unknown, reason: "the broker cannot list objects while it waits for a node")
         }
@@ -195,6 +199,8 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
+    /// Whether the census may no longer be true: polling has stopped or is failing, the census is old, or it was read
+    /// too early to show the last change of a node.
     private static func isOutOfDate(_ census: Sample<ReplicaCensus>, readAt: Duration, _ state: MonitorState) -> Bool {
         if state.status != .live || state.isPaused || state.time - readAt > maxAge { return true }
         if [census.outline, state.nodes.outline].contains(where: { $0.isStale || $0.error != nil }) { return true }
@@ -223,6 +229,8 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
+    /// Returns objections for the unreplicated queues on the node: one for those that come back with it, and one for
+    /// those that are lost when it stops.
     private static func unavailability(_ impact: FaultImpact) -> [Objection] {
         let durable = impact.unavailable.filter { !impact.transient.contains($0) }
         let groups: [(queues: [QueueID], risk: Risk, fate: String)] = [

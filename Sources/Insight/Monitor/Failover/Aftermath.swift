@@ -17,7 +17,8 @@ package struct Aftermath: Hashable, Sendable, Codable {
     /// compared.
     package var text: String? {
         guard findings.isEmpty else { return findings.joined(separator: " ") }
-        return comparedConnections.flatMap { $0 > 0 ? "All clients are back (\($0.counting("connection")))." : nil }
+        guard let comparedConnections, comparedConnections > 0 else { return nil }
+        return "All clients are back (\(comparedConnections.counting("connection")))."
     }
 }
 
@@ -66,23 +67,27 @@ struct AftermathWatch: Sendable {
     private var incident: ClosedRange<Seconds>?
     /// The consumers and publishing from before the incident that have not been seen since.
     private var awaitedUse = Use()
+    /// The clients that have not fully reconnected, each with its number of connections before the incident.
     private var awaitedClients: [String: Int] = [:]
     private var connectionsBefore: Int?
 
+    /// The result of the last comparison of connections; nil if there was none, or if it was inconclusive.
     private var missingClients: [String]?
     private var queueFindings: [String] = []
+    /// The leader's node of each quorum queue, as of the last comparison.
     private var leaders: [String] = []
 
-    /// Records a list of all queues or all connections, and ignores any other reading.
+    /// Records a list of all queues or all connections, and ignores any other reading. Once the clients have had time
+    /// to return after an incident, the list is also compared with those from before it.
     mutating func record(_ reading: Reading, at now: Seconds) {
-        let isDue = if let incident { now >= incident.upperBound + Self.grace } else { false }
+        let isGraceOver = if let incident { now >= incident.upperBound + Self.grace } else { false }
         switch reading {
         case .queues(let queues):
             uses.add(at: now) { Self.use(of: queues) }
-            if isDue { compare(queues) }
+            if isGraceOver { compare(queues) }
         case .connections(let list):
             connections.add(at: now) { Self.clients(of: list) }
-            guard isDue, connectionsBefore != nil else { return }
+            guard isGraceOver, connectionsBefore != nil else { return }
             compare(Self.clients(of: list))
         default: break
         }
@@ -90,7 +95,8 @@ struct AftermathWatch: Sendable {
 
     /// Finds the clients that have fewer connections than before the incident.
     private mutating func compare(_ currentClients: [String: Int]) {
-        awaitedClients = awaitedClients.filter { name, expectedCount in (currentClients[name] ?? 0) < expectedCount
+        awaitedClients = awaitedClients.filter { name, expectedCount in
+            (currentClients[name] ?? 0) < expectedCount
         }
         // A client that connected just before the incident is not in `awaitedClients`. So do not report that all
         // clients are back until the total number of connections has also recovered.
@@ -103,6 +109,7 @@ struct AftermathWatch: Sendable {
     /// Checks the state for a new incident, and returns the aftermath of the newest incident.
     mutating func evaluate(_ state: MonitorState, at now: Seconds) -> Aftermath {
         let log = state.clusterLog
+        // Convert the incident's times from the log's clock to the monitor's, by way of the wall clock.
         let times = log.incidents.last.map { incident in
             (
                 earliest: log.wallClock(at: incident.earliest) - state.wallClock,
@@ -131,7 +138,8 @@ struct AftermathWatch: Sendable {
         return aftermath
     }
 
-    /// Starts following a new incident. Anything still missing from an earlier incident continues to be awaited.
+    /// Starts following a new incident: awaits the consumers, publishers and clients that appear in both of the last
+    /// two readings before it. Anything still missing from an earlier incident continues to be awaited.
     private mutating func begin(_ times: ClosedRange<Seconds>) {
         if incident == nil {
             awaitedUse = Use()
@@ -142,6 +150,7 @@ struct AftermathWatch: Sendable {
         if let first = earlierUses.first, let last = earlierUses.last {
             awaitedUse.consumers.merge(Self.lasting(first.consumers, last.consumers), uniquingKeysWith: max)
             awaitedUse.published.formUnion(first.published.intersection(last.published))
+            // An earlier incident may already have skewed the leaders, so keep the lower figure. 0 means none yet.
             awaitedUse.mostLed = awaitedUse.mostLed > 0 ? min(awaitedUse.mostLed, last.mostLed) : last.mostLed
         }
         let earlierClients = connections.pair(before: times.lowerBound)
@@ -186,13 +195,13 @@ struct AftermathWatch: Sendable {
     /// Advice to rebalance if one node leads too many quorum queues. Nil until all nodes are back, because the leaders
     /// cannot be spread before then.
     private func imbalance(in cluster: Cluster) -> String? {
-        let counts = Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
+        let queuesLedByNode = Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
         // Of two nodes that lead equally many queues, the one whose name comes first is reported.
         func leadsFewer(_ left: (key: String, value: Int), _ right: (key: String, value: Int)) -> Bool {
             left.value == right.value ? left.key > right.key : left.value < right.value
         }
         guard cluster.nodes.count > 1, cluster.nodes.allSatisfy({ $0.state == .running }),
-            let (node, leaderCount) = counts.max(by: leadsFewer)
+            let (node, leaderCount) = queuesLedByNode.max(by: leadsFewer)
         else { return nil }
         let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
         // An imbalance that existed before the incident was not caused by it, and is not reported.
@@ -221,8 +230,10 @@ struct AftermathWatch: Sendable {
     /// The number of connections of each client. A client without a name is identified by its user and host. Warren's
     /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
-        let applicationConnections = connections.filter {
-            $0.client.product != "Warren" || $0.client.given?.hasPrefix("warren") == false
+        let applicationConnections = connections.filter { connection in
+            let isConsole =
+                connection.client.product == "Warren" && connection.client.given?.hasPrefix("warren") != false
+            return !isConsole
         }
         let names = applicationConnections.map {
             $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")"

@@ -57,7 +57,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         down = recording.nodes.filter(\.isAway).map(\.name)
         precisionMilliseconds = recording.precision
         queues = timeline.queues.map { line in
-            let word =
+            let outageName =
                 switch line.outage {
                 case .ended: "ended"
                 case .lasting: "lasting"
@@ -68,7 +68,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
             return Queue(
                 vhost: line.id.vhost, name: line.id.name, type: line.type, leader: line.leader,
                 leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
-                outageMilliseconds: line.outage.milliseconds, outage: word)
+                outageMilliseconds: line.outage.milliseconds, outage: outageName)
         }
         stillSafe = state.stillSafe.sentence
     }

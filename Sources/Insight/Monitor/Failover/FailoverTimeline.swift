@@ -119,7 +119,8 @@ package struct FailoverTimeline: Hashable, Sendable {
             } else {
                 FailoverWindow(until: recording.now, count: width, precision: recording.precision)
             }
-        let window = unshiftedWindow.moved(by: (shift / unshiftedWindow.cell).rounded() * unshiftedWindow.cell)
+        let shiftInCells = (shift / unshiftedWindow.cell).rounded()
+        let window = unshiftedWindow.moved(by: shiftInCells * unshiftedWindow.cell)
         let focusedQueue = recording.queues.first { $0.id == wantedQueue } ?? recording.defaultFocus
         self.window = window
         self.incident = incident
@@ -141,8 +142,11 @@ package struct FailoverTimeline: Hashable, Sendable {
     private static func window(
         around incident: Incident, outages: [Outage], in recording: ClusterLog, width: Int, showsRepair: Bool
     ) -> FailoverWindow {
-        let longestOutage = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }
-            .max()
+        let recoveryTimes = outages.compactMap { outage -> Double? in
+            guard case .ended(_, let recoveredAt) = outage else { return nil }
+            return recoveredAt - incident.at
+        }
+        let longestOutage = recoveryTimes.max()
         let initialRange = incident.begin...incident.at + max(0, longestOutage ?? leastSpan)
         let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
         return FailoverWindow(
@@ -157,6 +161,7 @@ package struct FailoverTimeline: Hashable, Sendable {
         guard let incident else { return recording.queues.map { _ in .notMeasured } }
         let previousIncident = incidents.last { $0.at < incident.at }
         let previousIncidentEnd = previousIncident.map { $0.at + FailoverWindow.after } ?? -.infinity
+        // A broker that records its own timeline and reports test clients is running Warren's demo.
         let isDemo = recording.clients != nil && !recording.isPolled
         return recording.queues.map {
             $0.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: isDemo)
@@ -167,12 +172,14 @@ package struct FailoverTimeline: Hashable, Sendable {
     {
         let history = LaneHistory(recording, queue: focus)
         return recording.nodes.map { node in
-            NodeLane(
-                node: node.name, state: node.state,
-                phases: (0..<window.count).map { cell in
-                    recording.moment(of: cell, in: window, since: recording.knownSince())
-                        .map { history.phase(of: node.name, at: $0) }
-                },
+            let phases = (0..<window.count).map { cell -> NodeLane.Phase? in
+                guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else {
+                    return nil
+                }
+                return history.phase(of: node.name, at: time)
+            }
+            return NodeLane(
+                node: node.name, state: node.state, phases: phases,
                 phase: history.phase(of: node.name, at: recording.now))
         }
     }
@@ -190,6 +197,8 @@ package struct FailoverTimeline: Hashable, Sendable {
 }
 
 extension FailoverTimeline.QueueLine {
+    /// Builds a queue's line from the log. `outage` is what its confirms show. If they show no gap, an election that
+    /// the broker has recorded counts as the outage.
     fileprivate init(
         _ queue: ClusterLog.Queue, outage: Outage, window: FailoverWindow, incident: Incident?,
         _ recording: ClusterLog
@@ -210,14 +219,17 @@ extension FailoverTimeline.QueueLine {
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
         let history = LeaderlessHistory(of: queue, periods: leaderlessPeriods, in: recording)
         leaderless = (0..<window.count).map { history.isLeaderless(in: $0, of: window) }
+
         wasDown = recording.wasDown(queue, after: incident)
         if wasDown { downTime = leaderlessPeriods.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
         guard let incident else { return }
+        // A restart that only the node's uptime reveals took place between two polls, which bounds the down time.
         if let restart = recording.restart(of: queue, in: incident) {
             downTime = FailoverTimeline.Span(least: 0, most: restart.at - restart.earliest)
         }
         isPartlyUnobserved =
             incident.cause.kind == .restarted || history.unobservedPeriods.contains { $0.until > incident.earliest }
+        // Measured confirms give a more exact outage, so the time without a leader is reported only without them.
         guard queue.track == nil else { return }
         leaderlessTime = leaderlessPeriods.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
     }
@@ -235,14 +247,16 @@ extension FailoverTimeline.QueueLine {
         return .ended(from: incident.at, to: electionEnd.at)
     }
 
+    /// The cells of the window that lie within the outage; nil if there are none. An ongoing outage includes the cell
+    /// that contains `now`.
     private static func cells(of outage: Outage, in window: FailoverWindow, now: Double) -> Range<Int>? {
         guard let gap = outage.gap else { return nil }
         // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
-        let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
-        let last = Int(
-            (((gap.to ?? now) - window.start) / window.cell).rounded(gap.to == nil ? .up : .down).clamped)
-        let startCell = max(0, first)
-        let endCell = min(window.count, last)
+        let startPosition = (gap.from - window.start) / window.cell
+        let endPosition = ((gap.to ?? now) - window.start) / window.cell
+        let endRounding: FloatingPointRoundingRule = gap.to == nil ? .up : .down
+        let startCell = max(0, Int(startPosition.rounded(.down).clamped) + 1)
+        let endCell = min(window.count, Int(endPosition.rounded(endRounding).clamped))
         return startCell < endCell ? startCell..<endCell : nil
     }
 }
@@ -289,6 +303,7 @@ private struct LeaderlessHistory {
             return isLossUndated
         }
         if isLossUndated { return true }
+        // The last answer showed no leader. Polls cannot tell when that ended, so only a recorded log can decide.
         if recording.isPolled { return nil }
         // An event dates the new leader more precisely than the next answer does.
         let hasNewLeader = periods.compactMap(\.end).contains { lastReport.from < $0.at && $0.at <= time }
@@ -307,12 +322,14 @@ extension ClusterLog {
     /// The time range from an incident to its repair, or until now while a node or link is still down. If the repair
     /// comes so late that the confirms from the start of the incident are no longer kept, the range covers only the
     /// repair.
-    fileprivate func course(of incident: Incident, atLeast moment: ClosedRange<Double>) -> ClosedRange<Double> {
-        let limit = isPolled ? .infinity : incident.at + Incident.repairSpan
+    fileprivate func course(of incident: Incident, atLeast minimum: ClosedRange<Double>) -> ClosedRange<Double> {
+        // A broker that records its own timeline keeps its confirms only briefly, so the range must end by this time.
+        let latestEnd = isPolled ? .infinity : incident.at + Incident.repairSpan
         let isRepaired = nodes.allSatisfy { !$0.isAway } && cluster.cutLinks.isEmpty
-        guard isRepaired else { return moment.lowerBound...max(moment.upperBound, min(now, limit)) }
-        guard let repair = repair(after: incident) else { return moment }
-        guard repair.upperBound > limit else { return moment.lowerBound...max(moment.upperBound, repair.upperBound) }
+        guard isRepaired else { return minimum.lowerBound...max(minimum.upperBound, min(now, latestEnd)) }
+        guard let repair = repair(after: incident) else { return minimum }
+        let isRepairLate = repair.upperBound > latestEnd
+        guard isRepairLate else { return minimum.lowerBound...max(minimum.upperBound, repair.upperBound) }
         return repair.lowerBound...max(repair.upperBound, repair.lowerBound + FailoverTimeline.leastSpan)
     }
 }

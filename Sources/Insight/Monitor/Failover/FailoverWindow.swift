@@ -37,7 +37,7 @@ package struct FailoverWindow: Hashable, Sendable {
     package var end: Double { start + Double(count) * cell }
 
     /// The time of the beginning of a cell.
-    package func time(of place: Int) -> Double { start + Double(place) * cell }
+    package func time(of index: Int) -> Double { start + Double(index) * cell }
 
     /// The index of the cell that contains `time`; nil if the time is outside the window.
     package func place(of time: Double) -> Int? {
@@ -50,11 +50,13 @@ package struct FailoverWindow: Hashable, Sendable {
     init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)
         let spanAfterIncident = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
-        func cellsBefore(_ cell: Double) -> Int {
+        /// How many cells show the time before the incident, if each is `cellWidth` milliseconds wide.
+        func cellsBefore(_ cellWidth: Double) -> Int {
             let leadTime = max(Self.before, outage * Self.leadShare)
             let maxCells = Int(Double(count) * Self.shareBefore)
-            return max(1, min(Int(leadTime / cell), maxCells))
+            return max(1, min(Int(leadTime / cellWidth), maxCells))
         }
+        // Zoom in as far as possible while the outage and the recovery still fit.
         let minCellWidth = min(precision, Self.maxPrecision) * Self.finestShare
         let narrowestFit = Self.zooms.first { width in
             width >= minCellWidth && width * Double(count - cellsBefore(width)) >= spanAfterIncident
@@ -88,9 +90,9 @@ package struct FailoverWindow: Hashable, Sendable {
 extension ClusterLog {
     /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
     /// as down, but not later than now. Nil for a cell in the future or before the first poll.
-    func moment(of place: Int, in window: FailoverWindow, since firstPoll: Double?) -> Double? {
-        let start = window.time(of: place)
-        let end = window.time(of: place) + window.cell
+    func moment(of index: Int, in window: FailoverWindow, since firstPoll: Double?) -> Double? {
+        let start = window.time(of: index)
+        let end = start + window.cell
         guard start < now else { return nil }
         // A live window ends at the last complete bucket of confirms, just before now. Its last cell should still show
         // the current state.

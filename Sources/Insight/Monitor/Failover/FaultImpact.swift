@@ -47,6 +47,8 @@ package struct FaultImpact: Hashable, Sendable {
         }
     }
 
+    /// Adds a quorum queue or a stream to the list that describes what the fault does to it, if it does anything.
+    /// `before` and `after` are the cluster without and with the fault.
     private mutating func classify(needingMajority queue: QueueInfo, _ before: Reach, _ after: Reach) {
         let leader = queue.leader ?? queue.node
         let members = queue.members ?? ([leader].compactMap { $0 } + (queue.mirrors ?? []))
@@ -65,6 +67,8 @@ package struct FaultImpact: Hashable, Sendable {
         }
     }
 
+    /// Adds a classic queue to a list if the fault stops its node. Without mirrors it becomes unavailable. With
+    /// mirrors, a synchronised one takes over if its node still serves clients.
     private mutating func classify(classic queue: QueueInfo, _ before: Reach, _ after: Reach) {
         guard let leader = queue.leader ?? queue.node else { return }
         let isStoppedByFault = before.serves(leader) && !after.serves(leader)
@@ -87,10 +91,12 @@ private struct Reach: Hashable {
     private let all: [String]
     private var alive: Set<String>
     private var cuts: Set<Set<String>>
+    /// The nodes that count towards the cluster's majority, but whose queue members are taken to be offline.
     let drained: [String]
 
     init(nodes: [ClusterNode], links: [FaultState.Link]) {
         all = nodes.map(\.name)
+        // A node that is starting or in a minority serves no clients, but it runs and can be part of a majority.
         alive = Set(nodes.filter { !$0.isAway || $0.state == .minority || $0.state == .starting }.map(\.name))
         drained = nodes.filter { $0.state == .draining || $0.state == .degraded }.map(\.name)
         cuts = Set(links.filter(\.isCut).map { Set($0.between) })

@@ -45,6 +45,8 @@ struct LaneHistory {
         members = queue?.members ?? []
     }
 
+    /// The phase of a node at a time. A node that was up and is a member of the queue is its leader or a follower,
+    /// provided that the leadership at that time is known.
     func phase(of node: String, at time: Double) -> NodeLane.Phase {
         let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
         guard phase == .other, members.contains(node) else { return phase }
@@ -52,10 +54,14 @@ struct LaneHistory {
         return leadership.leader == node ? .leader : .follower
     }
 
+    /// The times at which a node entered each phase, oldest first. `.other` stands for "up" here, because the node's
+    /// role in the queue is added later.
     private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase)] {
         let periods = log.periods(ofNode: node.name)
-        var phases: [(from: Double, phase: NodeLane.Phase)] = periods.flatMap { period in
-            [(period.from, phase(period.state ?? .unknown))] + (period.end.map { [($0.at, .other)] } ?? [])
+        var phases: [(from: Double, phase: NodeLane.Phase)] = []
+        for period in periods {
+            phases.append((from: period.from, phase: phase(period.state ?? .unknown)))
+            if let end = period.end { phases.append((from: end.at, phase: .other)) }
         }
         // A restart that was not observed may have happened at any time between two polls, so mark that time as
         // unknown.
@@ -64,6 +70,7 @@ struct LaneHistory {
             phases += [(restart.earliest, .unknown), (restart.at, .other)]
         }
         phases.sort { $0.from < $1.from }
+        // A node that was first seen starting must have been down before.
         if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
         // If the last phase differs from the node's current state, an event is missing, so append the current phase.
         // The exception is a cut-off node, because an isolated Warren node reports that it is running until it notices.
@@ -111,6 +118,7 @@ struct LaneHistory {
         // Sort by time, and keep the order of changes that have the same time.
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
+        // A polled log shows nothing before its first poll, so the earlier leader is inferred only for a recorded log.
         guard let firstChange = changes.first, recording.knownSince() == nil else { return changes }
         return leadership(before: firstChange, queue, recording) + changes
     }
@@ -119,12 +127,11 @@ struct LaneHistory {
     private static func leadership(
         before firstChange: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> [(from: Double, leader: String?)] {
-        // A broker that records its own timeline has events from before the first poll, but none for a queue that was
-        // not watched then. So the first known leader of a replicated queue is extended into the past only if there is
-        // no sign of an election or of a failed member.
         guard firstChange.leader != nil else {
             return [(-.infinity, leader(before: firstChange, queue, recording))]
         }
+        // Assume that the first known leader has always led, unless an election or a failed member suggests otherwise.
+        // Failures count too, because the broker records no elections of a queue before that queue is watched.
         let isElected = recording.events.contains {
             $0.at == firstChange.from && $0.isAbout(queue.id) && $0.kind != .available
         }

@@ -27,6 +27,8 @@ extension QueueLeadership {
         QueueLeadership(queue, replicas: try await replicas(of: queue, endpoint))
     }
 
+    /// The status of a quorum queue's members. Empty for any other queue, and if the broker cannot report the status or
+    /// refuses to, so that the caller falls back on the leader that the queue itself reports.
     private static func replicas(
         of queue: QueueInfo, _ endpoint: any Inspecting
     ) async throws(EndpointError) -> [ReplicaStatus] {
@@ -36,7 +38,6 @@ extension QueueLeadership {
         do throws(EndpointError) {
             return try await endpoint.replicas(vhost: queue.vhost, queue: queue.name)
         } catch .notFound {
-            // The broker has no list of replicas: use the leader that the queue itself reports.
             return []
         } catch .refused {
             return []

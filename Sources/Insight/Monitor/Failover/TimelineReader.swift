@@ -9,9 +9,11 @@ final class TimelineReader: Sendable {
     /// The queues that this console last wanted the endpoint to watch.
     private let lastWanted = Mutex<[QueueID]?>(nil)
 
-    /// Reads the part of the timeline since the last answer that was kept. If the endpoint does not watch `queues`,
-    /// this updates its watch list and reads again, because an answer without these queues would drop their confirms
-    /// from the recording.
+    /// Reads the new part of the timeline. If the endpoint does not watch `queues`, this updates its watch list and
+    /// reads again, because an answer without these queues would drop their confirms from the cluster log.
+    ///
+    /// `sinceKept` is the time since the last timeline that the monitor stored was requested. If it is nil, the whole
+    /// timeline is read.
     func read(
         _ source: any Inspecting, watching queues: [QueueID]?, since sinceKept: Duration?
     ) async throws(EndpointError) -> ClusterTimeline {
@@ -30,6 +32,8 @@ final class TimelineReader: Sendable {
             }
             lastWanted.withLock { $0 = queues }
         }
+        // Hide the queues of other consoles. If some of this console's are missing, return everything instead, so that
+        // the caller can adopt the endpoint's list.
         if let wantedQueues = lastWanted.withLock({ $0 }), wantedQueues.allSatisfy(answer.watched.contains) {
             answer.keep(wantedQueues)
         }

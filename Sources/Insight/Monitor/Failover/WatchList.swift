@@ -29,7 +29,7 @@ struct WatchList: Hashable, Sendable {
     private var removed: Set<QueueID> = []
     /// Queues that the last incident hit: those that are down, then those that lost their leader.
     private var hit: [QueueID] = []
-    /// The queues in `hit` that are already watched. They stay on the list, so that the end of their outage is seen.
+    /// The queues in `hit` that were already watched. They stay on the list, so that the end of their outage is seen.
     private var followed: Set<QueueID> = []
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
@@ -62,7 +62,8 @@ struct WatchList: Hashable, Sendable {
         return candidates.filter(admittedQueues.contains)
     }
 
-    /// Sets the user's choice; nil for the automatic one.
+    /// Sets the user's choice; nil for the automatic one. It also remembers which queues the user has added to the
+    /// current list or removed from it, so that later incidents respect that.
     mutating func choose(_ queues: [QueueID]?) {
         let previousQueues = Set(self.queues)
         let newChoice = Set(queues ?? [])
@@ -78,12 +79,15 @@ struct WatchList: Hashable, Sendable {
         let previousQueues = queues
         offered = others
         witnesses = []
-        chosen = chosen.map { $0.filter(added.contains) + others.filter { !removed.contains($0) } }
+        if let previousChoice = chosen {
+            let adoptedQueues = others.filter { !removed.contains($0) }
+            chosen = previousChoice.filter(added.contains) + adoptedQueues
+        }
         return queues != previousQueues
     }
 
-    /// Finds the listed queues that are affected by the nodes that are down. These queues stay at the top of the watch
-    /// list until the next incident.
+    /// Finds the listed queues that are down, or whose leader was on one of the nodes in `down`. These queues stay at
+    /// the top of the watch list until the next incident. While no node is down, this records each queue's leader.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         var affectedQueues: [QueueInfo] = []
         for index in listed.indices where listed[index].exclusive != true {
@@ -108,7 +112,7 @@ struct WatchList: Hashable, Sendable {
         hit = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
     }
 
-    /// Finds the watched queues that never confirm, so that other queues can take their places.
+    /// Marks the watched queues that get publishes but never confirm them, so that other queues can take their places.
     mutating func findSilentQueues(in recording: ClusterLog) {
         for queue in recording.queues {
             guard let track = queue.track else { continue }
@@ -129,10 +133,11 @@ struct WatchList: Hashable, Sendable {
         forgetQueues(notIn: listedIDs, isCompleteList: isCompleteList)
         let candidates = page.items.filter { $0.exclusive != true }
         updateAutomaticChoice(among: candidates, listedIDs: listedIDs)
-        chooseWitnesses(among: candidates, isAll: isCompleteList)
+        chooseWitnesses(among: candidates, isCompleteList: isCompleteList)
     }
 
-    /// Forgets the queues that were deleted. A partial list cannot show these, so it only bounds what is remembered.
+    /// Forgets the queues that a complete list shows to be deleted. A partial list cannot show that, so it only trims
+    /// the remembered leaders and rates once there are too many.
     private mutating func forgetQueues(notIn listedIDs: Set<QueueID>, isCompleteList: Bool) {
         if isCompleteList {
             chosen?.removeAll { !listedIDs.contains($0) }
@@ -147,6 +152,8 @@ struct WatchList: Hashable, Sendable {
         }
     }
 
+    /// Updates `offered`: keeps the queues that are still worth watching, and fills the free places with the best of
+    /// the other candidates.
     private mutating func updateAutomaticChoice(among candidates: [QueueInfo], listedIDs: Set<QueueID>) {
         for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
         let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
@@ -156,6 +163,7 @@ struct WatchList: Hashable, Sendable {
             $0.traffic > 0 && !silent.contains($0.id) && !offered.contains($0.id)
         }
         let keptIDs = offered.filter { id in
+            // A queue that is missing from a partial list cannot be judged, so it stays.
             guard listedIDs.contains(id) else { return true }
             // Choose again while the first rates arrive, because until then no queue appears to have traffic.
             if isSettling { return false }
@@ -163,14 +171,15 @@ struct WatchList: Hashable, Sendable {
         }
         guard keptIDs.count < places else { return }
         let newChoice = keptIDs + bestQueues(candidates, beside: keptIDs)
+        // Ignore a mere change of order, so that the rows do not move.
         if Set(newChoice) != Set(offered) { offered = newChoice }
     }
 
     /// Chooses quorum queues that together have a member on every node, preferring queues that are watched anyway. A
     /// partial list is used only if it contains all queues that were chosen before.
-    private mutating func chooseWitnesses(among listed: [QueueInfo], isAll: Bool) {
+    private mutating func chooseWitnesses(among listed: [QueueInfo], isCompleteList: Bool) {
         let quorumQueues = listed.filter { $0.type == .quorum && ($0.members?.count ?? 0) > 1 }
-        guard isAll || witnesses.allSatisfy({ id in quorumQueues.contains { $0.id == id } }) else { return }
+        guard isCompleteList || witnesses.allSatisfy({ id in quorumQueues.contains { $0.id == id } }) else { return }
         let watchedQueues = quorumQueues.filter { offered.contains($0.id) }
         let otherQueues = quorumQueues.filter { !offered.contains($0.id) }
         let watchedWitnesses = watchedQueues.covering { $0.members ?? [] }
@@ -187,11 +196,15 @@ struct WatchList: Hashable, Sendable {
         let unreplicated = rankedQueues.filter { !$0.isReplicated }
         let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
         let keepsUnreplicated = candidates.contains { !$0.isReplicated && keptIDs.contains($0.id) }
+
+        // First take the replicated queues that get confirms.
         var freePlaces = places - keptIDs.count
         let placesForUnreplicated = topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0
         let confirmingQueues = replicated.filter { !silent.contains($0.id) }
         let pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
         freePlaces -= pickedQueues.count
+
+        // Then fill the remaining places from the other queues, spread over the nodes.
         let keptQueues = candidates.filter { keptIDs.contains($0.id) }
         let coveredNodes = Set((pickedQueues + keptQueues).compactMap { $0.leader ?? $0.node })
         let remainingQueues = unreplicated + replicated.filter { silent.contains($0.id) }
@@ -199,7 +212,8 @@ struct WatchList: Hashable, Sendable {
         return (pickedQueues + spreadQueues).map(\.id)
     }
 
-    /// Takes the first `count` queues, but prefers a busy queue on a node that has no watched queue yet.
+    /// Takes the first `count` queues, but prefers a busy queue on a node that has no watched queue yet. `nodes`
+    /// already have one. A queue is busy if its publish rate is within ``spreadFactor`` of `topRate`.
     private func pick(_ count: Int, from queues: [QueueInfo], avoiding nodes: Set<String>, topRate: Double)
         -> [QueueInfo]
     {
@@ -221,6 +235,8 @@ struct WatchList: Hashable, Sendable {
     private func rate(_ queue: QueueInfo) -> Double { rates[queue.id] ?? 0 }
     private func hasConfirmedTraffic(_ queue: QueueInfo) -> Bool { rate(queue) > 0 && !silent.contains(queue.id) }
 
+    /// Whether `left` is more worth watching. Queues that may get confirms come first, then those with more traffic,
+    /// and then those that are already watched.
     private func isBetter(_ left: QueueInfo, _ right: QueueInfo) -> Bool {
         let isLeftSilent = silent.contains(left.id)
         if isLeftSilent != silent.contains(right.id) { return !isLeftSilent }

@@ -17,7 +17,8 @@ package struct BacklogTrend: Sendable {
     /// that would take more than a day.
     package private(set) var secondsLeft: Double?
 
-    /// Nil until the samples span enough time.
+    /// Computes the trend from the last minute of `points`; nil until they span enough time. `headroom` is the room
+    /// that is left below the queue's limit, if it has one.
     init?(_ points: Ring<QueuePoint>, headroom: Headroom?) {
         guard let now = points.last?.time else { return nil }
         let recentPoints = points.reversed().prefix { now - $0.time <= Self.window }
@@ -30,10 +31,13 @@ package struct BacklogTrend: Sendable {
         let boundaries = (0...3).map { depths[$0 * (depths.count - 1) / 3] }
         self.rate = rate
         ready = newest.ready
-        isSteady = zip(boundaries, boundaries.dropFirst()).allSatisfy { $0.rate(since: $1) * rate > 0 }
+        // The product is positive if the third moves in the same direction as the whole period.
+        isSteady = zip(boundaries, boundaries.dropFirst()).allSatisfy { newer, older in
+            newer.rate(since: older) * rate > 0
+        }
         guard isSteady else { return }
         let seconds = rate < 0 ? ready / -rate : headroom?.seconds(growingBy: rate)
-        secondsLeft = seconds.flatMap { (1...Headroom.horizon).contains($0) ? $0 : nil }
+        if let seconds, (1...Headroom.horizon).contains(seconds) { secondsLeft = seconds }
     }
 
     private struct Depth {

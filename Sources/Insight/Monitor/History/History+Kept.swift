@@ -1,6 +1,7 @@
 import WarrenManagementModel
 
 extension OverviewPoint {
+    /// Converts a sample from the broker's own history of its totals.
     init(_ sample: KeptSample, at time: Duration) {
         self.init(Overview(), at: time)
         ready = sample.figures[.ready]
@@ -16,6 +17,7 @@ extension OverviewPoint {
 }
 
 extension QueuePoint {
+    /// Converts a sample from the broker's own history of a queue. Figures that such a sample lacks stay nil.
     init(_ sample: KeptSample, at time: Duration) {
         self.init(QueueInfo(vhost: "", name: ""), at: time)
         ready = sample.figures[.ready]
@@ -52,9 +54,12 @@ extension Ring {
         let tolerance = Duration.milliseconds(2_500)
         // Add only older points, so that the newest point still matches what the lists show.
         let newestTime = last.map(time)
-        let olderPoints = points.filter { point in newestTime.map { time(point) < $0 } ?? true }
-        let missingPoints = olderPoints.filter { point in
-            !contains { time($0) - tolerance < time(point) && time(point) <= time($0) + tolerance }
+        let missingPoints = points.filter { point in
+            let pointTime = time(point)
+            if let newestTime, pointTime >= newestTime { return false }
+            return !contains { existing in
+                time(existing) - tolerance < pointTime && pointTime <= time(existing) + tolerance
+            }
         }
         var ring = Ring(capacity: capacity)
         for point in (Array(self) + missingPoints).sorted(by: { time($0) < time($1) }) { ring.append(point) }

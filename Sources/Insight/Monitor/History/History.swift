@@ -45,13 +45,19 @@ package struct History: Sendable {
     }
 
     /// Adds a point for each object of one kind, and removes the objects of that kind that are no longer listed.
+    ///
+    /// - Parameters:
+    ///   - items: The current list, such as all exchanges. Only the first ``queueLimit`` items are recorded.
+    ///   - object: Returns the key under which an item's history is stored.
+    ///   - point: Returns an item's current figures.
+    ///   - isKind: Whether a stored key is of the same kind as the items. Other kinds are left alone.
     mutating func record<Item>(
         _ items: [Item], as object: (Item) -> TrackedObject, _ point: (Item) -> ObjectPoint,
         isKind: (TrackedObject) -> Bool
     ) {
         let listed = items.prefix(History.queueLimit)
-        let names = Set(listed.map(object))
-        objects = objects.filter { !isKind($0.key) || names.contains($0.key) }
+        let listedKeys = Set(listed.map(object))
+        objects = objects.filter { !isKind($0.key) || listedKeys.contains($0.key) }
         for item in listed {
             objects[object(item), default: Ring(capacity: History.objectCapacity)].append(point(item))
         }
@@ -120,14 +126,14 @@ package struct History: Sendable {
         makeRoom(for: ids.count { queues[$0] == nil }, keeping: Set(ids))
         var samples = samples
         for index in samples.indices {
-            if let statsWithRates = record(samples[index], at: time, mayAmend: false) {
+            if let statsWithRates = record(samples[index], at: time, mayReplaceLast: false) {
                 samples[index].messageStats = statsWithRates
             }
         }
         return samples
     }
 
-    /// Records only the counts of these queues: their rates were not read at this time.
+    /// Records the message counts of these queues, for an answer that has no current rates.
     mutating func record(counts samples: [QueueInfo], at time: Duration) {
         queueUpdates += 1
         makeRoom(for: samples.count { queues[$0.id] == nil }, keeping: Set(samples.map(\.id)))
@@ -139,20 +145,25 @@ package struct History: Sendable {
     mutating func record(detail sample: QueueInfo, at time: Duration, isListed: Bool) -> QueueInfo {
         makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
         var sample = sample
-        if let statsWithRates = record(sample, at: time, mayAmend: isListed) { sample.messageStats = statsWithRates }
+        if let statsWithRates = record(sample, at: time, mayReplaceLast: isListed) {
+            sample.messageStats = statsWithRates
+        }
         return sample
     }
 
-    /// Records a sample. Returns the queue's statistics if rates had to be filled in, and otherwise nil, so that the
-    /// caller does not copy a long list needlessly.
-    private mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
+    /// Records a sample, unless the queue is new and there is no room for it. Returns the queue's statistics if rates
+    /// had to be filled in, and otherwise nil, so that the caller does not copy a long list needlessly. With
+    /// `mayReplaceLast`, the sample replaces a point from the same refresh.
+    private mutating func record(_ sample: QueueInfo, at time: Duration, mayReplaceLast: Bool) -> MessageStats? {
         guard !isFull || queues[sample.id] != nil else { return nil }
         queueUpdates += 1
-        return queues[sample.id, default: QueueHistory()].record(sample, at: time, mayAmend: mayAmend)
+        return queues[sample.id, default: QueueHistory()].record(sample, at: time, mayReplaceLast: mayReplaceLast)
     }
 
     private var isFull: Bool { queues.count >= History.queueLimit }
 
+    /// Removes the histories that have gone longest without a sample, so that `newcomers` more queues fit. The queues
+    /// in `keptIDs` are never removed.
     private mutating func makeRoom(for newcomers: Int, keeping keptIDs: @autoclosure () -> Set<QueueID>) {
         let excess = queues.count + newcomers - History.queueLimit
         guard excess > 0 else { return }
@@ -179,6 +190,8 @@ private struct QueueHistory: Sendable {
         points = resized
     }
 
+    /// Adds a point without rates. If the last point is from the same refresh, only its counts are updated, so that it
+    /// keeps its rates.
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)
         point.setRates(nil)
@@ -188,15 +201,17 @@ private struct QueueHistory: Sendable {
             lastPoint.unacknowledged = point.unacknowledged
             point = lastPoint
         }
-        add(point, of: sample, at: time, mayAmend: true)
+        add(point, of: sample, at: time, mayReplaceLast: true)
     }
 
+    /// Adds the broker's counts of ready messages from the last minute, as far as they precede the oldest point.
+    ///
     /// - Parameter pastReady: Samples that are ``KeptCounters/step`` seconds apart, newest first.
     mutating func record(pastReady: [Int], at now: Duration) {
         guard let oldestPoint = points.first else { return }
         let step = Duration.seconds(KeptCounters.step)
-        let pastPoints = pastReady.prefix(Int(Backlog.period) / KeptCounters.step + 1).enumerated().map {
-            index, ready in
+        let samplesPerTrend = Int(Backlog.period) / KeptCounters.step + 1
+        let pastPoints = pastReady.prefix(samplesPerTrend).enumerated().map { index, ready in
             // The broker's newest sample is between zero and one step old, so assume that it is half a step old.
             var point = QueuePoint(QueueInfo(vhost: "", name: ""), at: now - step * index - step / 2)
             point.ready = Double(ready)
@@ -208,8 +223,10 @@ private struct QueueHistory: Sendable {
         trend = BacklogTrend(points, headroom: headroom)
     }
 
-    private mutating func add(_ point: QueuePoint, of queue: QueueInfo, at time: Duration, mayAmend: Bool) {
-        if mayAmend, let last = points.last, time - last.time < Self.refreshTime {
+    /// Appends a point and recomputes the trend. With `mayReplaceLast`, it replaces the last point instead if that is
+    /// from the same refresh.
+    private mutating func add(_ point: QueuePoint, of queue: QueueInfo, at time: Duration, mayReplaceLast: Bool) {
+        if mayReplaceLast, let last = points.last, time - last.time < Self.refreshTime {
             var point = point
             point.time = last.time
             point.lastAckTime = last.lastAckTime
@@ -225,6 +242,7 @@ private struct QueueHistory: Sendable {
         trend = BacklogTrend(points, headroom: headroom)
     }
 
+    /// Merges the samples that the broker has kept into the points.
     mutating func record(kept samples: [KeptSample], at now: Duration) {
         let brokerPoints = samples.map { QueuePoint($0, at: now - $0.age) }
         // The broker's samples have both counts and rates, so they replace the local points that have only counts,
@@ -240,13 +258,15 @@ private struct QueueHistory: Sendable {
         lastSeen = now
     }
 
-    mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
+    /// Adds a point, computing any missing rates from the previous counters. Returns the statistics with those rates;
+    /// nil if none had to be computed.
+    mutating func record(_ sample: QueueInfo, at time: Duration, mayReplaceLast: Bool) -> MessageStats? {
         var stats = sample.messageStats
         stats?.fillRates(since: counters, at: time)
         if let stats { counters = (time, stats) }
         var point = QueuePoint(sample, at: time)
         point.setRates(stats)
-        add(point, of: sample, at: time, mayAmend: mayAmend)
+        add(point, of: sample, at: time, mayReplaceLast: mayReplaceLast)
         return stats == sample.messageStats ? nil : stats
     }
 }

@@ -77,8 +77,9 @@ extension Ring<QueuePoint> {
     /// The last time at which the queue had an ack or no unacknowledged messages. If that never happened, the time at
     /// which the queue was first seen. Nil if there are no points.
     package var lastAckTime: Duration? {
-        last { ($0.ack ?? 0) > 0 || $0.unacknowledged == 0 }?.time
-            ?? lazy.map { $0.lastAckTime ?? $0.time }.min()
+        if let point = last(where: { ($0.ack ?? 0) > 0 || $0.unacknowledged == 0 }) { return point.time }
+        // The ring may have dropped that point, but the later points remember its time.
+        return lazy.map { $0.lastAckTime ?? $0.time }.min()
     }
 
     /// Appends a point, and stores the time of the last ack in it.

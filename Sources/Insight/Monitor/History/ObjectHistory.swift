@@ -31,7 +31,8 @@ package struct ObjectPoint: Hashable, Sendable {
 
 extension TrackedObject {
     static func point(_ exchange: ExchangeInfo, at time: Duration) -> ObjectPoint {
-        // RabbitMQ leaves out the rate of an event that never happened.
+        // RabbitMQ leaves out the rate of an event that never happened. So if it reports either figure, a missing rate
+        // is 0 rather than unknown.
         let isUsed = exchange.publishIn != nil || exchange.publishOut != nil
         return ObjectPoint(
             time: time, incoming: exchange.publishIn?.rate ?? (isUsed ? 0 : nil),

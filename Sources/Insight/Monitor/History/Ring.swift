@@ -23,7 +23,8 @@
         if let index = blocks.last?.indices.last { blocks[blocks.count - 1][index] = element }
     }
 
-    /// Adds the newest element.
+    /// Adds the newest element. If the ring is full, the oldest element is only counted as dropped, and its block is
+    /// freed once all elements in it have been dropped.
     package mutating func append(_ element: Element) {
         if (dropped + count).isMultiple(of: Self.blockSize) { blocks.append([]) }
         blocks[blocks.count - 1].append(element)

@@ -36,9 +36,10 @@ package struct BrokerSummaryReader: Sendable {
     /// A reader that has asked nothing yet.
     package init() {}
 
-    /// Asks the first endpoint that answers.
+    /// Tries the endpoints in turn, starting with the one that answered last, and returns the first summary.
     ///
-    /// - Throws: A refusal, or the error of the last endpoint if none answers.
+    /// - Throws: The error that an endpoint answers with, such as a refused login, or the error of the last endpoint if
+    ///   none answers.
     package mutating func read(_ endpoints: [PollingClient.Endpoint]) async throws(EndpointError) -> BrokerSummary {
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
         for _ in endpoints {

@@ -22,7 +22,8 @@ struct Contact: Sendable {
         endpointCount = endpoints
     }
 
-    /// The status to show while no endpoint is connected; nil once one is.
+    /// The status to show while no endpoint is connected; nil once one is. It stays `connecting` until every endpoint
+    /// has failed.
     var status: MonitorStatus? {
         guard !isConnected else { return nil }
         guard let error, failures >= endpointCount else { return .connecting }
@@ -58,6 +59,7 @@ struct Contact: Sendable {
         case (.capabilities, _), (_, .unauthorized): true
         // While all nodes are down, the cluster in this process still reports its faults and its timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
+        // Timeouts are expected while the cluster waits for a silent node.
         case (_, .timedOut) where precautions.suspendsLists: false
         // Do not give up the only endpoint after a server error, because it may still send its timeline. A Warren
         // broker whose node is paused answers all other requests with 503.
@@ -71,7 +73,8 @@ struct Contact: Sendable {
         }
     }
 
-    /// Switches to the next endpoint, and returns how long to wait before asking it.
+    /// Switches to the next endpoint, and returns how long to wait before asking it. There is no wait until all
+    /// endpoints have failed. `interval` is the console's refresh interval.
     mutating func failOver(after error: EndpointError, interval: Duration) -> Duration {
         failures += 1
         self.error = error

@@ -52,10 +52,12 @@ struct Demand: Equatable, Sendable {
     /// Returns the queries that must be polled for what the console currently shows.
     func needs(_ broker: Circumstances) -> [Need] {
         var needs = resourceNeeds(broker)
+        // Shared wiring is built from the diagnosis's lists. Its query reads only the bindings, so add the consumers.
         if broker.shared.contains(.wiring), visible.contains(.wiring) {
             needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
         }
         if broker.counting != .off { needs += rowNeeds(broker) }
+        // Fill an open chart once with the broker's own samples, but not while they may count a queue twice.
         if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
             needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
         }
@@ -69,17 +71,17 @@ struct Demand: Equatable, Sendable {
         let resources = (Self.order + declaredLists).filter {
             isPolled($0) && $0.isSupported(by: broker.capabilities)
         }
-        return resources.compactMap { resource in
+        return resources.compactMap { resource -> Need? in
+            guard let resourceQuery = query(for: resource, broker) else { return nil }
             let isReadOnce = resource == .detail && opened?.isReadOnce == true
-            return query(for: resource, broker).map {
-                Need(
-                    query: $0, priority: priority(of: resource), pace: isReadOnce ? nil : pace(of: resource, broker),
-                    resource: resource)
-            }
+            return Need(
+                query: resourceQuery, priority: priority(of: resource),
+                pace: isReadOnce ? nil : pace(of: resource, broker), resource: resource)
         }
     }
 
-    /// One need for each visible row of a page that is made from counts.
+    /// One need for each queue on the screen. On a broker with many queues only their counts are listed, so the visible
+    /// ones are read individually for their other figures.
     private func rowNeeds(_ broker: Circumstances) -> [Need] {
         var pace = listPace(broker)
         // Each row is a separate request. Scale the pace so that all rows together cost the broker as much as one
@@ -102,7 +104,8 @@ struct Demand: Equatable, Sendable {
         return isOnScreen(resource) ? .screen : .background
     }
 
-    /// The query that reads a resource; nil if there is nothing to request, such as when no queue is selected.
+    /// The query that reads a resource; nil if there is nothing to request, such as when no queue is selected. A list
+    /// that is shared with the diagnosis is read for all vhosts.
     private func query(for resource: Resource, _ broker: Circumstances) -> Query? {
         let isShared = broker.shared.contains(resource)
         let vhost = isShared ? nil : page.vhost
@@ -141,13 +144,15 @@ struct Demand: Equatable, Sendable {
         return pace
     }
 
-    /// Whether a resource is costly enough to be read less often. For the queues this applies only to the counts,
-    /// because the visible rows are then refreshed separately.
+    /// Whether a resource is costly enough to be read less often, as a long list on a remote broker is. The queues are
+    /// costly only when just their counts are listed, because the visible rows are then refreshed separately.
     private func isCostly(_ resource: Resource, _ broker: Circumstances) -> Bool {
         guard resource != .queues else { return broker.counting != .off }
         return broker.longLists.contains(resource) && !broker.capabilities.isEmbedded
     }
 
+    /// How often to poll a resource that is on the screen. Small answers follow the broker's statistics. Lists are
+    /// polled more slowly, and so are the overview, the nodes and the selected queue unless their own view is open.
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
         let statisticsPace = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
         let paceOfLists = Pace(interval: listPace(broker).interval)
@@ -191,7 +196,8 @@ struct Demand: Equatable, Sendable {
         visible.contains(.timeline) || broker.capabilities.isEmbedded
     }
 
-    /// The pace for a list that can be long, and is therefore expensive for a remote broker.
+    /// The pace for a list that can be long, and is therefore expensive for a remote broker. `minInterval` does not
+    /// apply to the embedded broker.
     private func listPace(_ broker: Circumstances, atMostEvery minInterval: Duration = .zero) -> Pace {
         let usualInterval = max(interval, broker.capabilities.statisticsInterval)
         guard !broker.capabilities.isEmbedded else { return Pace(interval: usualInterval) }

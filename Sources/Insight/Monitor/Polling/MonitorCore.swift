@@ -69,12 +69,14 @@ struct MonitorCore: Sendable {
         store.state.interval = demand.interval
     }
 
+    /// Processes one event. It updates the state, plans the next questions and requests, and decides whether the state
+    /// should be published now. While the monitor rests, it sends nothing and sets no wake-up.
     mutating func apply(_ event: Event, at now: Duration) -> Output {
         let previousHeadline = headline
         store.state.time = now
         // While the console is paused and no request is in flight, the cluster log's clock does not advance.
         if !demand.isPaused || !scheduler.inFlight.isEmpty { cluster.advance(to: now, store.state) }
-        handle(event, at: now)
+        updateState(for: event, at: now)
 
         var plan = ClusterWatch.Plan()
         if !demand.isResting {
@@ -84,7 +86,8 @@ struct MonitorCore: Sendable {
         var output = Output(requests: dispatch(at: now), questions: plan.questions)
 
         writeCluster(at: now)
-        if headline != previousHeadline || reviewTimes.contains(where: { $0 <= now }) { publisher.noteUrgent(at: now) }
+        let isReviewDue = reviewTimes.contains { $0 <= now }
+        if headline != previousHeadline || isReviewDue { publisher.noteUrgent(at: now) }
         if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {
             reconcileState(at: now)
             output.publishes = true
@@ -114,7 +117,7 @@ struct MonitorCore: Sendable {
 
     // MARK: Events
 
-    private mutating func handle(_ event: Event, at now: Duration) {
+    private mutating func updateState(for event: Event, at now: Duration) {
         switch event {
         case .woken: break
         case .started: publisher.noteUrgent(at: now)
@@ -124,6 +127,7 @@ struct MonitorCore: Sendable {
         case .finished(let id, let result, let replyTimes): finish(id, result, replyTimes: replyTimes, at: now)
         case .heard(let question, let answer):
             cluster.receiveNodeAnswer(question, answer, &store.state, at: now)
+            // Publish for such an answer only if no lists are arriving, or if the timeline shows it.
             if cluster.precautions.suspendsLists || demand.visible.contains(.timeline) {
                 publisher.noteAnswerOfNode(at: now)
             }
@@ -138,6 +142,8 @@ struct MonitorCore: Sendable {
         }
     }
 
+    /// Carries out a command from the console. If it changes the vhost, the selected queue or the open object, the data
+    /// of the previous one is dropped. `demand` is updated last, so that the cases can compare with it.
     private mutating func execute(_ command: MonitorCommand, at now: Duration) {
         switch command {
         case .refresh: refresh(at: now)
@@ -158,6 +164,7 @@ struct MonitorCore: Sendable {
 
     /// Makes the queries due at once, as the user has asked.
     private mutating func refresh(at now: Duration) {
+        // Also try again to get the queue counts, if the endpoint could not provide them earlier.
         store.queueList.refusedUntil = .zero
         scheduler.refresh(at: now) { need, interval in
             guard let pace = need.pace, let interval else {
@@ -170,6 +177,8 @@ struct MonitorCore: Sendable {
         }
     }
 
+    /// Called when the request with this ID has completed. Stores its answer or error, and tells the publisher. The
+    /// result of a request that has been abandoned meanwhile is dropped.
     private mutating func finish(
         _ id: Int, _ result: Result<Answer, EndpointError>, replyTimes: [Duration], at now: Duration
     ) {
@@ -177,6 +186,7 @@ struct MonitorCore: Sendable {
         let isFirst = scheduler[query].answeredAt == nil
         switch result {
         case .success(let answer) where cluster.isRepeated(answer, to: query, at: now):
+            // An old list from RabbitMQ's cache must not pass for fresh data.
             finish(id, .failure(.repeatedAnswer), replyTimes: replyTimes, at: now)
         case .success(let answer):
             guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
@@ -191,6 +201,7 @@ struct MonitorCore: Sendable {
         }
     }
 
+    /// Passes an answer to each part of the monitor: the cluster watch, the store and the diagnosis.
     private mutating func receive(_ answer: Answer, to request: Scheduler.Request, at now: Duration) {
         switch answer {
         case .capabilities(let broker): contact.connect(to: broker)
@@ -202,6 +213,7 @@ struct MonitorCore: Sendable {
         }
         cluster.receive(answer, askedAt: request.sentAt, contact, &store.state, at: now)
         store.receive(answer, to: request.query, demand, at: now)
+        // The store may have derived a page of queues from the answer, from which the cluster watch learns leaders.
         if let page = store.queueList.pageForClusterWatch.take() {
             cluster.recordQueues(page, askedAt: request.sentAt, contact, store.state)
         }
@@ -209,6 +221,7 @@ struct MonitorCore: Sendable {
         if survey?.readsQueues(with: request.query) == true { store.state.surveyError = nil }
     }
 
+    /// Gives up the endpoint if the error shows that it is lost. Otherwise records the error for this query alone.
     private mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
         if contact.isLost(by: error, of: query, cluster.precautions) {
             return giveUpEndpoint(after: error, at: now)
@@ -230,21 +243,26 @@ struct MonitorCore: Sendable {
         let wait = contact.failOver(after: error, interval: demand.interval)
         scheduler.startOver(at: now)
         updateNeeds(at: now)
+        // Nothing else is sent until the capabilities have arrived, so this delays the whole attempt.
         scheduler.postpone(.capabilities, until: now + wait)
     }
 
     // MARK: Requests
 
+    /// Returns the requests to send now. Until the endpoint is connected that is only the one for its capabilities, and
+    /// while lists are suspended only the one for the nodes.
     private mutating func dispatch(at now: Duration) -> [Scheduler.Request] {
         updateNeeds(at: now)
         guard !demand.isResting else { return [] }
         guard contact.isConnected else { return scheduler.dispatch(at: now) { $0 == .capabilities } }
         let suspendsLists = cluster.precautions.suspendsLists
-        return scheduler.dispatch(at: now, beside: cluster.openQuestions(to: contact.endpoint)) {
-            !suspendsLists || $0 == .nodes
+        return scheduler.dispatch(at: now, beside: cluster.openQuestions(to: contact.endpoint)) { query in
+            !suspendsLists || query == .nodes
         }
     }
 
+    /// Tells the scheduler all queries that are needed now: the lists, the capabilities while the endpoint is not
+    /// connected, and the single objects that the diagnosis asks about.
     private mutating func updateNeeds(at now: Duration) {
         if let capabilities = contact.broker { updateListNeeds(for: capabilities, at: now) }
         var needs = listNeeds
@@ -277,9 +295,10 @@ struct MonitorCore: Sendable {
 
     // MARK: The state
 
+    /// Copies the cluster watch's findings into the state, together with how often the leaders are being polled.
     private mutating func writeCluster(at now: Duration) {
-        let interval = basis.map {
-            scheduler.interval(of: .leadership(cluster.watched), at: demand.pace(of: .leadership, $0.broker))
+        let interval = basis.map { basis in
+            scheduler.interval(of: .leadership(cluster.watched), at: demand.pace(of: .leadership, basis.broker))
         }
         store.state.isPaused = demand.isPaused
         cluster.write(to: &store.state, leadershipInterval: interval ?? PollingLimits.leadershipInterval, at: now)

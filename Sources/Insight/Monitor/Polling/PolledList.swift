@@ -30,12 +30,15 @@ package struct PolledList<Value: Sendable>: Sendable {
             _, _, _, _ in
         }
     ) {
+        // The key hides the type of the answer from the monitor. So a fetch does not return the answer itself, but a
+        // closure that stores it in the state.
         key = ListKey(name: name, isSupported: isSupported, minInterval: minInterval) {
             key, endpoint, vhost throws(EndpointError) in
             let answer = try await fetch(endpoint, vhost)
             return { state, now in
                 var value = answer
-                receive(&value, state[PolledList(key)].value, &state.history, now)
+                let previousValue = state[PolledList(key)].value
+                receive(&value, previousValue, &state.history, now)
                 state[list: key].store(ListValue(value: value, rowCount: rowCount(value)), at: now)
             }
         }
@@ -82,6 +85,8 @@ extension MonitorState {
         set { self[list: list.key] = newValue.map { ListValue(value: $0, rowCount: 0) } }
     }
 
+    /// The type-erased sample of a list. Recordings do not contain these lists, so in a replay a missing sample has the
+    /// error `notRecorded`.
     subscript(list key: ListKey) -> Sample<ListValue> {
         get { lists[key] ?? Sample(error: isRecorded ? .notRecorded : nil) }
         set { lists[key] = newValue }

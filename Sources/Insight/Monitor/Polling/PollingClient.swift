@@ -22,17 +22,18 @@ package final class PollingClient: Sendable {
 
     private let endpoints: [Endpoint]
     private let publish: @Sendable (MonitorState) -> Void
-    private let initial: MonitorCore
+    private let initialCore: MonitorCore
     private let events: AsyncStream<MonitorCore.Event>
     private let inbox: AsyncStream<MonitorCore.Event>.Continuation
     private let endpointIndex = Mutex(0)
     private let latestFocus = Mutex(Focus())
-    /// One reader for each endpoint.
-    private let timelines: [TimelineReader]
+    /// The timeline reader of each endpoint, in the order of `endpoints`.
+    private let timelineReaders: [TimelineReader]
 
-    /// The probe that was started last, which may be about to end.
-    private let probing: Mutex<Task<Void, Never>?> = Mutex(nil)
+    /// The task of the most recent probe. The probe may already have been cancelled.
+    private let probeTask: Mutex<Task<Void, Never>?> = Mutex(nil)
 
+    /// Time 0 of the monitor's clock.
     private let origin = ContinuousClock.now
 
     /// Creates a client that polls nothing until ``run()`` is called.
@@ -55,8 +56,8 @@ package final class PollingClient: Sendable {
     ) {
         self.endpoints = endpoints
         self.publish = publish
-        timelines = endpoints.map { _ in TimelineReader() }
-        initial = MonitorCore(
+        timelineReaders = endpoints.map { _ in TimelineReader() }
+        initialCore = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
             countsQueues: countsQueues,
             asksNodes: asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }, diagnosis: diagnosis,
@@ -81,7 +82,7 @@ package final class PollingClient: Sendable {
     package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
         let inbox = inbox
         let origin = origin
-        let previousProbe = probing.withLock { task in
+        let previousProbe = probeTask.withLock { task in
             let previousProbe = task
             previousProbe?.cancel()
             task = Task {
@@ -96,9 +97,12 @@ package final class PollingClient: Sendable {
     }
 
     /// Polls until the task is cancelled, and returns when every request has ended. Call this only once.
+    ///
+    /// Each event is passed to the ``MonitorCore``, whose output says which requests to send, when to wake up next, and
+    /// whether to publish. Answers and timers come back as new events.
     package func run() async {
         await withDiscardingTaskGroup { group in
-            var core = initial
+            var core = initialCore
             var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
             for await event in events {
@@ -110,7 +114,7 @@ package final class PollingClient: Sendable {
                 let index = core.contact.endpoint
                 endpointIndex.withLock { $0 = index }
                 let call = Query.Call(
-                    endpoint: endpoints[index], timeline: timelines[index],
+                    endpoint: endpoints[index], timeline: timelineReaders[index],
                     sinceTimeline: core.cluster.timelineAskedAt.map { now - $0 },
                     recounts: core.cluster.precautions.recounts)
                 for request in output.requests { group.addTask { await self.send(request, call) } }
@@ -119,10 +123,11 @@ package final class PollingClient: Sendable {
                         inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
                     }
                 }
+                // Forget a timer that has fired, so that a new one is started even if the core asks for the same time.
                 if case .woken = event, let dueAt = timer?.time, dueAt <= now { timer = nil }
                 if output.wakeAt != timer?.time {
                     timer?.task.cancel()
-                    timer = output.wakeAt.map { ($0, wakeTask(at: $0)) }
+                    timer = output.wakeAt.map { (time: $0, task: wakeTask(at: $0)) }
                 }
                 if output.publishes { publish(core.state) }
             }
@@ -140,6 +145,7 @@ package final class PollingClient: Sendable {
         }
     }
 
+    /// Sends a request, and queues an event with its result and the time that each of its HTTP replies took.
     private func send(_ request: Scheduler.Request, _ call: Query.Call) async {
         let times = ReplyTimes()
         let result = await ReplyTimes.current.withValue(times) { () async -> Result<Answer, EndpointError> in

@@ -34,7 +34,8 @@ package enum PollingLimits {
     static let wiringInterval: Duration = .seconds(20)
     /// The shortest interval for the leaders of queues.
     static let leadershipInterval: Duration = .seconds(1)
-    /// The minimum average time between requests for which RabbitMQ writes a line to its log.
+    /// RabbitMQ writes a line to its log for some kinds of request. On average, such requests are sent at most this
+    /// often.
     static let loggedRequestInterval: Duration = .milliseconds(500)
     /// The factor by which a resource's polling interval is multiplied while the resource is not on the screen.
     static let hiddenFactor = 5

@@ -10,7 +10,7 @@ struct Publisher: Sendable {
     /// An answer that updates data already on the screen may wait for this fraction of its polling interval, clamped to
     /// ``gatheringTimes``.
     private static let gatheringShare = 0.2
-    /// Answers of single nodes are published at most this often, unless they are urgent.
+    /// An answer from an individual node triggers a publication only if the last one was at least this long ago.
     private static let nodesInterval: Duration = .milliseconds(900)
 
     /// The latest time at which the pending changes must be published; nil if there are none.
@@ -18,34 +18,44 @@ struct Publisher: Sendable {
     private var publishedAt = Duration.zero
     private var commandAt = Duration.zero
 
+    /// Records a change that must be published at once.
     mutating func noteUrgent(at now: Duration) { deadline = now }
 
+    /// Records a command from the user, whose effect is published at once.
     mutating func noteCommand(at now: Duration) {
         commandAt = now
         noteUrgent(at: now)
     }
 
+    /// Records an answer, and sets the deadline for publishing it. An earlier deadline is kept.
+    ///
     /// - Parameter isFirst: Whether the query has had no answer before.
     mutating func noteAnswer(to need: Need, isFirst: Bool, at now: Duration) {
         let isUserWaiting = need.priority <= .screen && now - commandAt <= Self.commandTime
         if isUserWaiting { return noteUrgent(at: now) }
-        let latest = now + Self.gatheringTime(for: need, isFirst: isFirst)
-        deadline = min(deadline ?? latest, latest)
+        let answerDeadline = now + Self.gatheringTime(for: need, isFirst: isFirst)
+        deadline = min(deadline ?? answerDeadline, answerDeadline)
     }
 
+    /// How long an answer may wait for other answers before it is published.
     private static func gatheringTime(for need: Need, isFirst: Bool) -> Duration {
         guard need.priority != .background else { return gatheringTimes.upperBound }
         guard !isFirst, let interval = need.pace?.interval else { return gatheringTimes.lowerBound }
         return min(max(interval * gatheringShare, gatheringTimes.lowerBound), gatheringTimes.upperBound)
     }
 
+    /// Records an answer from an individual node. It is published at once, unless the state was published very
+    /// recently.
     mutating func noteAnswerOfNode(at now: Duration) {
         if now - publishedAt >= Self.nodesInterval { noteUrgent(at: now) }
     }
 
-    /// Returns whether to publish now.
+    /// Returns whether to publish now, and if so counts the pending changes as published. They are due at their
+    /// deadline, or earlier if there is no other answer to wait for.
+    ///
+    /// - Parameter awaitsAnswers: Whether any request is still in flight.
     mutating func decide(awaitsAnswers: Bool, at now: Duration) -> Bool {
-        guard let latest = deadline, latest <= now || !awaitsAnswers else { return false }
+        guard let dueAt = deadline, dueAt <= now || !awaitsAnswers else { return false }
         deadline = nil
         publishedAt = now
         return true

@@ -13,8 +13,10 @@ indirect enum Query: Hashable, Sendable {
     /// The first page of a list.
     case exchanges(vhost: String?), connections(vhost: String?), channels(vhost: String?)
     case wiring(vhost: String?)
+    /// A ``PolledList`` that a panel has declared.
     case declared(ListKey, vhost: String?)
     case detail(DetailTarget)
+    /// The past samples that the broker has kept for a chart.
     case keptSamples(ChartSubject)
     /// The cluster's timeline. `watching` has the queues that the endpoint should watch; nil leaves its watch list as
     /// it is.
@@ -64,7 +66,7 @@ extension Query {
     struct Call: Sendable {
         let endpoint: any Inspecting
         let timeline: TimelineReader
-        /// The time since the request for the last timeline that the monitor stored; nil if it has stored none from
+        /// How long ago the most recently stored timeline was requested; nil if the monitor has stored no timeline from
         /// this endpoint.
         let sinceTimeline: Duration?
         /// Whether to correct the message counts with a second request, because the statistics may count a queue twice.
@@ -90,7 +92,8 @@ extension Query {
             let page = try await endpoint.queues(request)
             return .queues(call.recounts ? try await page.recounted(request, at: endpoint) : page)
         case .counts(let vhost):
-            return .counts(try await (endpoint as? any QueueCounting)?.census(vhost: vhost).map(CountedQueues.init))
+            let census = try await (endpoint as? any QueueCounting)?.census(vhost: vhost)
+            return .counts(census.map(CountedQueues.init))
         case .queue(let id):
             var queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
             if call.recounts, queue.type == .quorum {
@@ -104,14 +107,16 @@ extension Query {
         case .declared(let key, let vhost): return .declared(try await key.fetch(key, endpoint, vhost))
         case .detail(let target): return .detail(try await Detail.ask(endpoint, for: target))
         case .keptSamples(let subject):
-            return .keptSamples(
-                try await (endpoint as? any HistoryKeeping)?.keptSamples(of: subject) ?? [], of: subject)
+            let samples = try await (endpoint as? any HistoryKeeping)?.keptSamples(of: subject) ?? []
+            return .keptSamples(samples, of: subject)
         case .timeline(let queues):
-            return .timeline(
-                try await call.timeline.read(endpoint, watching: queues, since: call.sinceTimeline), watching: queues)
+            let timeline = try await call.timeline.read(endpoint, watching: queues, since: call.sinceTimeline)
+            return .timeline(timeline, watching: queues)
         case .leadership(let queues):
             return .leadership(try await QueueLeadership.ask(endpoint, about: queues), of: queues)
-        case .survey(let source): return try await source.read(at: endpoint).map { .readings([$0]) } ?? .absent(source)
+        case .survey(let source):
+            guard let reading = try await source.read(at: endpoint) else { return .absent(source) }
+            return .readings([reading])
         case .alarms:
             let nodes = try await (endpoint as? any Surveying)?.alarmedNodes() ?? []
             return .readings([.alarms(nodes.map { NodeReport($0, state: .running) })])
@@ -129,7 +134,7 @@ extension Overview {
     /// queue twice. It is returned unchanged if the queues do not fit on one page.
     fileprivate func recounted(at endpoint: any Inspecting) async throws(EndpointError) -> Self {
         let size = EndpointCapabilities.largestPage
-        guard objectTotals.queues ?? .max <= size else { return self }
+        guard let queueCount = objectTotals.queues, queueCount <= size else { return self }
         let queues = try await endpoint.queues(QueuePageRequest(pageSize: size, withStatistics: false)).items
         func sum(_ count: (QueueInfo) -> Int?) -> Int { queues.compactMap(count).reduce(0, &+) }
         var overview = self

@@ -25,7 +25,7 @@ package enum Resource: Hashable, Sendable {
     /// A list that a panel declares.
     package static func list<Value>(_ list: PolledList<Value>) -> Resource { .declared(list.key) }
 
-    /// Whether it belongs to the chosen vhost, and is dropped with that vhost.
+    /// Whether the resource belongs to the chosen vhost, so that its data is dropped when the user leaves that vhost.
     var isPerVhost: Bool {
         switch self {
         case .queues, .exchanges, .connections, .channels, .wiring, .declared: true
@@ -33,10 +33,13 @@ package enum Resource: Hashable, Sendable {
         }
     }
 
+    /// Whether the monitor should request this resource from the broker.
     func isSupported(by broker: EndpointCapabilities) -> Bool {
         switch self {
         case .faults: broker.injectsFaults
         case .timeline: broker.recordsTimeline
+        // A broker's own timeline already names the leaders. Such a broker is asked only if it can also list the
+        // members of a queue.
         case .leadership: broker.changesReplicas || !broker.recordsTimeline
         case .declared(let key): key.isSupported(broker)
         default: true
@@ -45,7 +48,8 @@ package enum Resource: Hashable, Sendable {
 }
 
 extension MonitorState {
-    /// The age and the last error of a resource, and whether it has a value.
+    /// The sample of a resource with its value replaced by `()`, so that the age and the error of any resource can be
+    /// read and set in the same way. See ``Sample/outline``.
     subscript(outlineOf resource: Resource) -> Sample<Void> {
         get {
             switch resource {

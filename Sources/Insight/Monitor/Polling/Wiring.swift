@@ -36,9 +36,11 @@ package struct Wiring: Equatable, Sendable, Codable {
         bindings[exchange] ?? (hasAllBindings ? [] : nil)
     }
 
-    /// The consumers of a queue; nil if they are unknown, or outdated because the queue now reports a different number.
+    /// The consumers of a queue; nil if none were listed for it, or if the list is outdated because the queue now
+    /// reports a different number of consumers.
     package func consumers(of queue: QueueInfo) -> [ConsumerInfo]? {
-        consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
+        guard let listedConsumers = consumers[queue.id], listedConsumers.count == queue.consumers else { return nil }
+        return listedConsumers
     }
 
     /// Reads the bindings and consumers of a vhost, or of all vhosts. A part that the broker refuses is left out.
@@ -47,13 +49,20 @@ package struct Wiring: Equatable, Sendable, Codable {
     package static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Wiring {
         let totals = try await endpoint.overview().objectTotals
         let hasManyQueues = (totals.queues ?? 0) > maxQueues
-        // With many queues, each one is read individually when it is shown, and that answer includes its consumers.
-        let (consumers, consumersGap) =
-            hasManyQueues ? ([], nil) : try await readConsumers(of: vhost, total: totals.consumers ?? 0, at: endpoint)
-        let allBindings = hasManyQueues ? nil : try await bindings(.all(vhost: vhost), at: endpoint)
+        if hasManyQueues { return try await readBusiestExchanges(endpoint, vhost: vhost) }
+        let (consumers, consumersGap) = try await readConsumers(of: vhost, total: totals.consumers ?? 0, at: endpoint)
+        let allBindings = try await bindings(.all(vhost: vhost), at: endpoint)
         var wiring = Wiring(bindings: allBindings, consumers: consumers)
         wiring.consumersGap = consumersGap
-        guard hasManyQueues else { return wiring }
+        return wiring
+    }
+
+    /// Reads only the bindings of the busiest exchanges, for a broker with many queues. The consumers are not needed,
+    /// because each queue is then read individually when it is shown, and that answer includes its consumers.
+    private static func readBusiestExchanges(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError)
+        -> Wiring
+    {
+        var wiring = Wiring(bindings: nil, consumers: [])
         let busiestExchanges = try await exchangesByTraffic(in: vhost, at: endpoint)
         for exchange in busiestExchanges.prefix(maxExchanges) {
             wiring.bindings[exchange.id] = try await bindings(.fromExchange(exchange.id), at: endpoint)
@@ -61,7 +70,8 @@ package struct Wiring: Equatable, Sendable, Codable {
         return wiring
     }
 
-    /// Reads the consumers, or returns why they are unknown.
+    /// Reads the consumers. If the broker refuses, or if `total` (the number in all vhosts) is too high, returns an
+    /// empty list with the reason in `gap`.
     private static func readConsumers(of vhost: String?, total: Int, at endpoint: any Inspecting)
         async throws(EndpointError) -> (consumers: [ConsumerInfo], gap: String?)
     {

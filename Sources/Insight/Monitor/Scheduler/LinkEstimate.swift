@@ -14,27 +14,34 @@ struct LinkEstimate: Sendable {
     private static let toleratedSlowReplies = 1
     /// The number of recent replies whose minimum is taken as the round trip. Older replies are forgotten, so that a
     /// change of the network route is noticed.
-    private static let memory = 100
+    private static let rememberedReplies = 100
 
     /// How many requests may be in flight.
     private(set) var concurrency = 4
+    /// Whether the broker has slowed down so much that the concurrency was lowered to its minimum.
     private(set) var isBusy = false
     /// The time of the quickest recent reply; zero before the first, and for the embedded broker.
     private(set) var roundTrip = Duration.zero
-    private var recent = Ring<Duration>(capacity: LinkEstimate.memory)
-    private var overlapped: [Duration] = []
+    private var recentTimes = Ring<Duration>(capacity: LinkEstimate.rememberedReplies)
+    /// The reply times of overlapping requests since the last decision about the concurrency.
+    private var overlappingTimes: [Duration] = []
 
     /// The network latency: the part of each reply time that is not the broker's work. It is zero for a busy broker.
     var distance: Duration { isBusy ? .zero : roundTrip }
 
+    /// Updates the round trip with a reply time. After every few replies to overlapping requests, it doubles the
+    /// concurrency if they were quick, and halves it if they were slow.
+    ///
+    /// - Parameter wasAlone: Whether no other request was in flight at the same time. Such a reply says nothing about
+    ///   how the broker copes with several requests.
     mutating func record(_ replyTime: Duration, wasAlone: Bool) {
-        recent.append(replyTime)
-        roundTrip = recent.min() ?? replyTime
+        recentTimes.append(replyTime)
+        roundTrip = recentTimes.min() ?? replyTime
         guard !wasAlone else { return }
-        overlapped.append(replyTime)
-        guard overlapped.count == Self.repliesPerDecision else { return }
-        let slowCount = overlapped.count { $0 > roundTrip * Self.slowdown }
-        overlapped = []
+        overlappingTimes.append(replyTime)
+        guard overlappingTimes.count == Self.repliesPerDecision else { return }
+        let slowCount = overlappingTimes.count { $0 > roundTrip * Self.slowdown }
+        overlappingTimes = []
         if slowCount <= Self.toleratedSlowReplies {
             isBusy = false
             concurrency = min(concurrency * 2, Self.concurrencyRange.upperBound)

@@ -46,12 +46,16 @@ struct Pace: Hashable, Sendable {
         return isMultipleOfCommon ? common : interval
     }
 
+    /// The interval for a query whose answer takes the broker `cost` to produce. An expensive query gets more than the
+    /// usual interval, rounded up to a whole ``beat``.
     func interval(cost: Duration) -> Duration {
-        max(interval, min(cost * costFactor, maxInterval).rounded(.up, to: beat))
+        let intervalForCost = min(cost * costFactor, maxInterval).rounded(.up, to: beat)
+        return max(interval, intervalForCost)
     }
 }
 
 extension Duration {
+    /// Rounds to a whole multiple of `step`.
     func rounded(_ rule: FloatingPointRoundingRule, to step: Duration) -> Duration {
         step * Int((self / step).rounded(rule))
     }

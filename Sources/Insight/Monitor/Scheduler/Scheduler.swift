@@ -13,6 +13,7 @@ struct Scheduler: Sendable {
         let id: Int
         let need: Need
         let sentAt: Duration
+        /// Whether no other request has been in flight at the same time as this one.
         fileprivate var wasAlone = true
 
         var query: Query { need.query }
@@ -28,6 +29,7 @@ struct Scheduler: Sendable {
         fileprivate var forcedAt: Duration?
         /// When the query is to be sent next; nil if it is in flight or not scheduled.
         fileprivate var dueAt: Duration?
+        /// The earliest time at which the query may be sent again, after a failure or a postponement.
         fileprivate var notBefore = Duration.zero
         /// How long each reply of the last answer took. One query may need several HTTP requests.
         fileprivate var replyTimes: [Duration] = []
@@ -50,7 +52,7 @@ struct Scheduler: Sendable {
     private(set) var inFlight: [Request] = []
     /// While paused, only new queries and manual refreshes are sent.
     var isPaused = false {
-        didSet { if isPaused != oldValue { planAll() } }
+        didSet { if isPaused != oldValue { rescheduleAll() } }
     }
     private var slots: [Query: Slot] = [:]
     private var needs: [Need] = []
@@ -70,6 +72,7 @@ struct Scheduler: Sendable {
         guard needs != self.needs else { return }
         self.needs = needs
         let previousSlots = exchange(&slots, with: [:])
+        // A remembered slot keeps its times, but is not scheduled while it has no needs.
         for query in remembered {
             slots[query] = previousSlots[query]
             slots[query]?.needs = []
@@ -78,7 +81,7 @@ struct Scheduler: Sendable {
             slots[query] = previousSlots[query] ?? Slot(forcedAt: now)
             slots[query]?.needs = queryNeeds.sorted { $0.priority < $1.priority }
         }
-        planAll()
+        rescheduleAll()
     }
 
     /// Makes the queries that `isWanted` selects due at once, even those that are waiting to be retried after a
@@ -97,7 +100,7 @@ struct Scheduler: Sendable {
         update(query) { $0 = Slot(needs: $0.needs, forcedAt: now) }
     }
 
-    /// Does not send a query before a time, unless it is refreshed.
+    /// Holds a query back until `time`. A refresh lifts this delay.
     mutating func postpone(_ query: Query, until time: Duration) { update(query) { $0.notBefore = time } }
 
     /// Abandons the requests in flight and makes every query due, for example after a switch to another endpoint.
@@ -107,7 +110,7 @@ struct Scheduler: Sendable {
         slots = slots.mapValues {
             Slot(needs: $0.needs, forcedAt: now, answeredAt: $0.answeredAt, interval: $0.interval)
         }
-        planAll()
+        rescheduleAll()
     }
 
     // MARK: Requests
@@ -130,6 +133,7 @@ struct Scheduler: Sendable {
         return requests
     }
 
+    /// Creates the request for a need and records it as in flight.
     private mutating func startRequest(for need: Need, at now: Duration) -> Request {
         let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
         nextID += 1
@@ -143,6 +147,7 @@ struct Scheduler: Sendable {
         return request
     }
 
+    /// Whether a request for `need` may be sent now, given the requests that are already in flight.
     private func hasRoom(for need: Need, beside others: Int, at now: Duration) -> Bool {
         guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
         // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
@@ -158,15 +163,18 @@ struct Scheduler: Sendable {
         return activeRequests < link.concurrency
     }
 
+    /// The time from which a request counts as hanging. It allows a round trip for each request that the broker may
+    /// have to answer first.
     private func hangsAt(_ request: Request) -> Duration {
         request.sentAt + Self.hangingTime + link.roundTrip * link.concurrency
     }
 
-    /// Ends a request. Returns it unless its reply is no longer wanted.
+    /// Records the end of a request and schedules the next one for its query. Returns the request, or nil if its reply
+    /// is no longer wanted because the query was dropped or restarted meanwhile.
     ///
     /// - Parameters:
-    ///   - replyTimes: See ``ReplyTimes``.
-    ///   - work: How long the broker worked on it, if the reply times do not show that.
+    ///   - replyTimes: How long each HTTP reply took. See ``ReplyTimes``.
+    ///   - work: How long the broker worked on the answer, if the reply times do not show that.
     @discardableResult
     mutating func finish(
         _ id: Int, error: EndpointError? = nil, replyTimes: [Duration] = [], work: Duration? = nil, at now: Duration
@@ -174,7 +182,8 @@ struct Scheduler: Sendable {
         guard let index = inFlight.firstIndex(where: { $0.id == id }) else { return nil }
         let request = inFlight.remove(at: index)
         updateLink(after: request, error: error, replyTimes: replyTimes, at: now)
-        guard self[request.query].requestID == id else { return nil }
+        let isStillWanted = self[request.query].requestID == id
+        guard isStillWanted else { return nil }
         let elapsed = now - request.sentAt
         update(request.query) { slot in
             slot.requestID = nil
@@ -187,7 +196,11 @@ struct Scheduler: Sendable {
             } else {
                 slot.failures = 0
                 slot.answeredAt = now
-                slot.replyTimes = work == nil && !replyTimes.isEmpty ? replyTimes : [work ?? elapsed]
+                if let work {
+                    slot.replyTimes = [work]
+                } else {
+                    slot.replyTimes = replyTimes.isEmpty ? [elapsed] : replyTimes
+                }
             }
         }
         return request
@@ -201,12 +214,15 @@ struct Scheduler: Sendable {
         for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
         if case .timedOut? = error { link.slowDown() }
         if case .throttled(let wait)? = error {
-            throttledUntil = max(
-                throttledUntil, now + min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval))
+            let pause = min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval)
+            throttledUntil = max(throttledUntil, now + pause)
         }
-        if link.distance != previousDistance { planAll() }
+        // The intervals depend on the cost of each query, which is its reply time without the network latency.
+        if link.distance != previousDistance { rescheduleAll() }
     }
 
+    /// The minimum wait before a failed query is sent again. A broker that did not answer is left alone for as long as
+    /// the failed request took.
     private static func pause(after error: EndpointError, elapsed: Duration) -> Duration {
         if case .forbidden = error { return PollingLimits.refusedRetry }
         return error.isUnanswered ? min(elapsed, PollingLimits.maxInterval) : .zero
@@ -233,34 +249,37 @@ struct Scheduler: Sendable {
         slot.replyTimes.reduce(.zero) { $0 + max(.zero, $1 - link.distance) }
     }
 
+    /// Changes the slot of a query and recomputes when it is due. Does nothing if the query has no slot.
     private mutating func update(_ query: Query, _ change: (inout Slot) -> Void) {
         guard var slot = slots[query] else { return }
         change(&slot)
-        slots[query] = planned(slot)
+        slots[query] = rescheduled(slot)
     }
 
-    private mutating func planAll() { slots = slots.mapValues(planned) }
+    private mutating func rescheduleAll() { slots = slots.mapValues(rescheduled) }
 
     /// Returns a copy of the slot with its interval and its due time recomputed.
-    private func planned(_ slot: Slot) -> Slot {
+    private func rescheduled(_ slot: Slot) -> Slot {
         var slot = slot
         slot.dueAt = nil
         guard !slot.needs.isEmpty else { return slot }
         let cost = cost(of: slot)
-        let pace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
-        slot.interval = pace?.interval(cost: cost)
+        let fastestPace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
+        slot.interval = fastestPace?.interval(cost: cost)
         guard !slot.isInFlight else { return slot }
-        let dueAt = slot.forcedAt ?? repeatTime(of: slot, pace: pace)
+        let dueAt = slot.forcedAt ?? repeatTime(of: slot, pace: fastestPace)
         slot.dueAt = dueAt.map { max($0, slot.notBefore) }
         return slot
     }
 
-    /// When a query that has been sent is to be repeated or retried; nil if it is not.
+    /// When a query that has been sent is next due: at its interval if it has a pace, and otherwise only to retry a
+    /// failure. Nil if it is not to be sent again, or while the scheduler is paused.
     private func repeatTime(of slot: Slot, pace: Pace?) -> Duration? {
         guard !isPaused, let sentAt = slot.sentAt else { return nil }
         if let pace, let interval = slot.interval {
-            let retry = PollingLimits.listRetry * slot.failures
-            let wait = slot.error?.isTemporary == true ? min(interval, retry) : interval
+            let retryDelay = PollingLimits.listRetry * slot.failures
+            let wait = slot.error?.isTemporary == true ? min(interval, retryDelay) : interval
+            // Count from the start of the beat, so that queries that were sent together stay together.
             return sentAt.rounded(.down, to: pace.beat) + wait
         }
         guard slot.error != nil else { return nil }

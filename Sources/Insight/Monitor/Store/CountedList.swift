@@ -4,6 +4,7 @@ import WarrenPattern
 /// The queue list for a broker with many queues. It sorts and filters the counts of all queues locally, and builds a
 /// page from them. The visible rows are read individually to get their other figures.
 struct CountedList: Sendable {
+    /// A queue that was read individually, with all its figures.
     private struct Details {
         var queue: QueueInfo
         var readAt: Duration
@@ -26,14 +27,17 @@ struct CountedList: Sendable {
         details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
     }
 
-    /// Returns the indices of the entries that pass a filter, and updates the message totals in `counted`.
-    private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
-        if let passing, counted?.filter.exact == (filter?.text ?? "").exact { return passing }
+    /// Returns the indices of the entries that pass a filter, and stores the filter and their message totals in
+    /// `counted`. The result is cached until the filter or the entries change.
+    private mutating func indicesPassing(_ filter: QueueFilter?, among entries: [QueueCounts.Entry]) -> [Int] {
+        let isSameFilter = counted?.filter.exact == (filter?.text ?? "").exact
+        if let passing, isSameFilter { return passing }
         var indices = Array(entries.indices)
         var budget = Pattern.Budget()
         counted?.filter = filter?.text ?? ""
         counted?.filterError = nil
         if let filter {
+            // A filter tests whole queues. Reuse one for all entries, to avoid an allocation for each.
             var queue = QueueInfo(vhost: "", name: "")
             do {
                 indices = try indices.filter {
@@ -55,15 +59,15 @@ struct CountedList: Sendable {
     /// the first pages, and O(n log n) for the last. As in RabbitMQ, a page past the end becomes the first page.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
-        var indices = apply(filter, to: entries)
+        var indices = indicesPassing(filter, among: entries)
         let count = indices.count
         let lastPageIndex = (count - 1) / request.pageSize
         let pageExists = request.page - 1 <= lastPageIndex
         let pageNumber = pageExists ? request.page : 1
         let pageRange = Page<Int>.range(of: pageNumber, pageSize: request.pageSize, among: count)
-        // Sorts in the same order as `QueueSortKey` at a tenth of the cost, because the entries are already sorted by
-        // id.
-        @inline(__always) func sort(by value: (_ place: Int) -> (some Comparable)?) {
+        // Gives the same order as `QueueSortKey` at a tenth of the cost: the entries are already sorted by id, so a
+        // stable sort need not compare ids to break ties.
+        @inline(__always) func sort(by value: (_ index: Int) -> (some Comparable)?) {
             let isDescending = request.descending
             indices = indices.least(pageRange.upperBound, key: value) {
                 QueueSortKey.isBefore($0, $1, isDescending) == true
@@ -78,12 +82,13 @@ struct CountedList: Sendable {
         case .node: sort { entries[$0].node }
         case .vhost: sort { entries[$0].id.vhost }
         default:
-            // If all queues are in one vhost, the order by id is already the order by name.
-            guard entries.first?.id.vhost.exact != entries.last?.id.vhost.exact else {
+            let areAllInOneVhost = entries.first?.id.vhost.exact == entries.last?.id.vhost.exact
+            if areAllInOneVhost {
+                // The order by id is then already the order by name.
                 if request.descending { indices.reverse() }
-                break
+            } else {
+                sort { entries[$0].id.name }
             }
-            sort { entries[$0].id.name }
         }
         page = Page(
             items: indices[pageRange].map { entries[$0] }, page: pageNumber, pageSize: request.pageSize,
@@ -92,19 +97,24 @@ struct CountedList: Sendable {
 
     /// Returns the current page with the newest figures of each row, together with the counts and totals behind it.
     /// Returns nil if no counts have been stored yet.
+    ///
+    /// - Parameter onScreen: The queues that the screen shows. Those that are not on the page are returned in
+    ///   ``CountedQueues/offPage``, if they have been read individually.
     func listed(_ request: QueuePageRequest, onScreen: [QueueID] = []) -> (
         page: Page<QueueInfo>, counted: CountedQueues
     )? {
         guard var counted else { return nil }
         var rows = page.items.map { entry in
-            details[entry.id].map { joined($0, entry) } ?? QueueInfo(entry)
+            details[entry.id].map { merged($0, with: entry) } ?? QueueInfo(entry)
         }
         // Correct the totals, because a row that was read individually may have newer counts than its entry.
         for (row, entry) in zip(rows, page.items) { counted.count(row, insteadOf: entry) }
+        // The newer counts may also have changed the order of the rows.
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
         let offPageIDs = Set(onScreen).sorted().filter { counted.readAt[$0] == nil }
         counted.offPage = offPageIDs.compactMap { details[$0]?.queue }
+        // A queue that is not on the page is certain to be part of the totals only if there is no filter.
         if counted.filter.isEmpty {
             for row in counted.offPage {
                 if let entry = counted.entry(of: row.id) { counted.count(row, insteadOf: entry) }
@@ -116,35 +126,39 @@ struct CountedList: Sendable {
     /// Returns the individually read queue, with the message counts from `entry` if those are newer. The counts of
     /// RabbitMQ's management API are 3 to 10 s behind, and those of Prometheus at most 5 s. So Prometheus's counts are
     /// treated as newer even if they arrived a little earlier.
-    private func joined(_ details: Details, _ entry: QueueCounts.Entry) -> QueueInfo {
-        let isNewer =
-            switch counted?.counts.source {
-            case .prometheus? where details.readAt - countedAt > PollingLimits.minRemoteListInterval: false
-            case .prometheus(let nodes)?: counted?.counts.missing.isEmpty == true || nodes.contains { $0 == entry.node }
-            default: countedAt > details.readAt
-            }
+    private func merged(_ details: Details, with entry: QueueCounts.Entry) -> QueueInfo {
+        let isEntryNewer: Bool
+        if case .prometheus(let nodes)? = counted?.counts.source {
+            let areDetailsMuchNewer = details.readAt - countedAt > PollingLimits.minRemoteListInterval
+            // If a node's metrics could not be read, the entries of its queues do not come from Prometheus.
+            let isFromPrometheus = counted?.counts.missing.isEmpty == true || nodes.contains { $0 == entry.node }
+            isEntryNewer = isFromPrometheus && !areDetailsMuchNewer
+        } else {
+            isEntryNewer = countedAt > details.readAt
+        }
         var queue = details.queue
-        if isNewer, entry.ready != nil { queue.setCounts(from: entry) }
+        if isEntryNewer, entry.ready != nil { queue.setCounts(from: entry) }
         return queue
     }
 
     // MARK: Rows
 
-    /// Stores rows that were read, adds them to the history, and returns them as they are listed.
+    /// Stores queues that were read individually and adds them to the history, and removes the queues that are gone.
+    /// Returns the stored queues, whose message counts may have been replaced by newer ones.
     mutating func store(_ rows: RowsRead, history: inout History, at now: Duration) -> [QueueInfo] {
         for id in rows.gone { details[id] = nil }
         if !rows.gone.isEmpty {
             counted?.counts.entries.removeAll { rows.gone.contains($0.id) }
             passing = nil
         }
-        let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        let pageEntries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         // Limit the number of details here too. While the console is paused, no new counts arrive to expire them, but
         // the user can still load more by paging.
         // order-free: a filter.
-        if details.count > PollingLimits.maxDetails { details = details.filter { entries[$0.key] != nil } }
+        if details.count > PollingLimits.maxDetails { details = details.filter { pageEntries[$0.key] != nil } }
         let queues = rows.queues.map { queue in
-            let row = entries[queue.id].map { joined(Details(queue: queue, readAt: now), $0) } ?? queue
-            return history.record(detail: row, at: now, isListed: entries[queue.id] != nil)
+            let row = pageEntries[queue.id].map { merged(Details(queue: queue, readAt: now), with: $0) } ?? queue
+            return history.record(detail: row, at: now, isListed: pageEntries[queue.id] != nil)
         }
         for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
         return queues
@@ -157,6 +171,7 @@ extension [Int] {
     @inline(__always)
     fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
         var candidates: [(key: Key, element: Int)] = []
+        // The last key that survived the latest trim. An element that does not sort before it cannot be in the result.
         var cutoffKey: Key?
         for (index, element) in enumerated() {
             let key = key(element)

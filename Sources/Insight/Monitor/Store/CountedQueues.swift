@@ -36,7 +36,8 @@ package struct CountedQueues: Sendable {
     /// with a count of zero are left out.
     package var fullest: [QueueID] {
         func top(by count: (QueueCounts.Entry) -> Int) -> [QueueID] {
-            counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }.prefix(Self.fullestCount).map(\.id)
+            let fullestFirst = counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }
+            return fullestFirst.prefix(Self.fullestCount).map(\.id)
         }
         return top { $0.ready ?? 0 } + top { $0.unacknowledged ?? 0 }
     }
@@ -59,13 +60,16 @@ package struct CountedQueues: Sendable {
         unacknowledged &+= (row.messagesUnacknowledged ?? 0) &- (entry.unacknowledged ?? 0)
     }
 
-    /// Whether the counts are enough to apply a filter.
+    /// Whether the counts contain every field that `filter` compares.
     package func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
 }
 
 extension QueueCounts.Entry {
     /// The total number of messages, including those that a quorum queue holds back, which a purge also deletes.
-    var messages: Int? { ready.flatMap { ready in unacknowledged.map { max(ready + $0, total ?? 0) } } }
+    var messages: Int? {
+        guard let ready, let unacknowledged else { return nil }
+        return max(ready + unacknowledged, total ?? 0)
+    }
 }
 
 extension QueueInfo {
@@ -85,6 +89,7 @@ extension QueueInfo {
         setCounts(from: entry)
     }
 
+    /// Copies the message counts from `entry`, and the number of consumers if the entry has it.
     mutating func setCounts(from entry: QueueCounts.Entry) {
         self.messagesReady = entry.ready
         self.messagesUnacknowledged = entry.unacknowledged

@@ -41,7 +41,8 @@ package struct Sample<Value: Sendable>: Sendable {
         set { self = newValue.map { value } }
     }
 
-    /// Returns the answer and its time; nil if there is no answer, or if `earlier` already had the same one.
+    /// Returns the answer and its time, unless `earlier` already had that answer or there is none. With nil for
+    /// `earlier`, any answer is returned.
     package func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
         guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
         return (value, sampledAt)

@@ -3,11 +3,12 @@ import WarrenManagementModel
 
 /// What the store needs to make the page of queues in the chosen vhost.
 struct QueueList: Sendable {
-    /// False for a monitor that always requests pages.
+    /// Whether the page may be built from the counts of all queues. If false, the broker always does the paging.
     var mayCount = true
     /// When to ask again for counts after the endpoint could not provide them. The cause may be temporary, such as a
     /// node that was down.
     var refusedUntil = Duration.zero
+    /// Whether the last counts included the type of each queue.
     var hasTypes = true
     /// The unfiltered number of queues according to the broker's last page, and according to the last counts.
     var size: (listed: Int?, counted: Int?)
@@ -33,8 +34,8 @@ extension Store {
 
     /// Whether the queues of the vhost fill more than one page, and the endpoint can count them.
     var hasManyQueues: Bool {
-        guard queueList.mayCount, queueList.refusedUntil <= state.time, state.capabilities?.countableQueues != nil
-        else { return false }
+        let isCountingAllowed = queueList.mayCount && queueList.refusedUntil <= state.time
+        guard isCountingAllowed, state.capabilities?.countableQueues != nil else { return false }
         // Prefer the total from the broker's page to the total from the counts. If they disagree, the monitor would
         // otherwise switch back and forth between the two ways of listing.
         let inVhost = queueList.size.listed ?? queueList.size.counted ?? .max
@@ -45,9 +46,11 @@ extension Store {
     /// needs a figure that the counts lack.
     func counting(for demand: Demand) -> Circumstances.Counting {
         guard hasManyQueues else { return .off }
-        let example = QueueInfo.counted(hasType: queueList.hasTypes)
-        let canSort = demand.page.sort.map { $0.number(of: example) != nil || $0.text(of: example) != nil } ?? true
-        guard canSort, demand.focus.filter?.canJudge(example) != false else { return .off }
+        // The placeholder has exactly those fields that the counts provide.
+        let placeholder = QueueInfo.counted(hasType: queueList.hasTypes)
+        let canSort =
+            demand.page.sort.map { $0.number(of: placeholder) != nil || $0.text(of: placeholder) != nil } ?? true
+        guard canSort, demand.focus.filter?.canJudge(placeholder) != false else { return .off }
         return switch queueList.counted.counted?.counts.source {
         case .prometheus?: .prometheus
         case .management?: .management
@@ -72,9 +75,12 @@ extension Store {
 
     // MARK: Pages
 
+    /// Stores a page of queues that the broker has sent. It may be the list of all queues, the page that the panel
+    /// wants, or both. Any other page is ignored.
     mutating func receive(_ answer: Page<QueueInfo>, to query: Query, _ demand: Demand, at now: Duration) {
         guard case .queues(let request) = query else { return }
         var page = answer
+        // The queues no longer fit on one page, so the stored list of all queues cannot be kept up to date.
         if query == .allQueues, !page.isComplete { whole.queues = Sample() }
         let isWholeList = query == .allQueues && page.isComplete
         guard isWholeList || request == demand.page else { return }
@@ -83,15 +89,18 @@ extension Store {
         if isWholeList, shared.contains(.queues) {
             showPageOfAllQueues(demand.page)
         } else if request == demand.page {
+            // Sort locally if the page is the entire list, or if the broker has failed to sort it.
             if page.isWhole || page.isUnsorted, let sort = request.sort {
                 page.items = page.items.sorted(by: sort, descending: request.descending)
             }
             show(page, for: request, at: now)
         }
-        queueList.pageForClusterWatch = state.queues.sampledAt == now ? state.queues.value : nil
+        let hasUpdatedPage = state.queues.sampledAt == now
+        queueList.pageForClusterWatch = hasUpdatedPage ? state.queues.value : nil
     }
 
-    /// Shows a page of the stored list. As in RabbitMQ, a page past the end becomes the first page.
+    /// Builds the requested page from the stored list of all queues, if there is one, and shows it. As in RabbitMQ, a
+    /// page past the end becomes the first page.
     mutating func showPageOfAllQueues(_ request: QueuePageRequest) {
         guard let (queues, time) = whole.queues.news(since: nil) else { return }
         do throws(EndpointError) {
@@ -103,10 +112,12 @@ extension Store {
         }
     }
 
+    /// Puts a page of fully read queues into the state, and drops any counts from which an earlier page was built.
     private mutating func show(_ page: Page<QueueInfo>, for request: QueuePageRequest, at time: Duration) {
         state.queues.store(page, at: time)
         state.listedQueues = request
         state.depthsReadAt = nil
+        // Only a page that the broker has made tells how many queues it finds in the chosen vhost.
         queueList.size.listed = shared.contains(.queues) ? nil : page.totalCount
         queueList.filterError = nil
         forgetCounts()
@@ -118,15 +129,16 @@ extension Store {
         var resortedRequest = state.listedQueues
         resortedRequest.sort = request.sort
         resortedRequest.descending = request.descending
-        guard resortedRequest == request, let sort = request.sort, let page = state.queues.value, page.isWhole else {
-            return
-        }
+        let differsOnlyInOrder = resortedRequest == request
+        guard differsOnlyInOrder, let sort = request.sort, let page = state.queues.value, page.isWhole else { return }
         state.queues.value?.items = page.items.sorted(by: sort, descending: request.descending)
         state.listedQueues = request
     }
 
     // MARK: Counts
 
+    /// Stores the counts of all queues and builds the page from them. Nil means that the endpoint could not count its
+    /// queues, so pages are requested instead for a while.
     mutating func receive(_ counts: CountedQueues?, _ demand: Demand, at now: Duration) {
         guard let counts else {
             queueList.refusedUntil = now + PollingLimits.maxInterval
@@ -135,6 +147,7 @@ extension Store {
         queueList.counted.store(counts, at: now)
         queueList.hasTypes = counts.hasTypes
         queueList.size.counted = counts.counts.entries.count
+        // These counts may show that counting is of no use: there are few queues, or a needed field is missing.
         guard counting(for: demand) != .off else { return forgetCounts() }
         queueList.counted.arrange(demand.page, demand.focus.filter)
         showCounted(demand)
@@ -142,6 +155,7 @@ extension Store {
         state.history.record(counts: state.queues.value?.items ?? [], at: now)
     }
 
+    /// Puts the page that was last built from the counts into the state.
     private mutating func showCounted(_ demand: Demand) {
         guard let (page, counted) = queueList.counted.listed(demand.page, onScreen: demand.focus.rows) else { return }
         state.queues.value = page
@@ -156,6 +170,7 @@ extension Store {
 
     // MARK: Single queues
 
+    /// Stores a queue that was read individually. It is merged into the page later, by ``reconcileQueues(_:at:)``.
     mutating func receive(alone answer: QueueInfo, _ demand: Demand, at now: Duration) {
         var queue = answer
         // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
@@ -166,19 +181,23 @@ extension Store {
         if queue.id == demand.selected { state.queue.store(queue, at: now) }
     }
 
+    /// Remembers that a queue with ready messages was purged, so that the purge is shown as pending until the
+    /// statistics reflect it.
     mutating func notePurge(of id: QueueID, at now: Duration) {
         if let ready = loadedQueue(id)?.messagesReady, ready > 0 { queueList.purges[id] = (now, ready) }
     }
 
-    /// Makes the row, the detail and the history of each queue agree. It is called once for all answers of a refresh.
+    /// Merges the individually read queues into the page and the history, and gives the selected queue the figures of
+    /// its row, so that all three agree. It is called once for all answers of a refresh.
     mutating func reconcileQueues(_ demand: Demand, at now: Duration) {
         let rows = exchange(&queueList.rows, with: RowsRead())
-        if state.counted != nil {
+        let isPageFromCounts = state.counted != nil
+        if isPageFromCounts {
             addToCounts(rows, demand, at: now)
         } else {
             for queue in rows.queues where queue.id == demand.selected { addToPage(queue, at: now) }
         }
-        if let row = demand.selected.flatMap(row(of:)) { state.queue.value?.takeFigures(of: row) }
+        if let row = demand.selected.flatMap(row(of:)) { state.queue.value?.copyFigures(from: row) }
         updatePendingPurges(at: now)
     }
 
@@ -194,10 +213,13 @@ extension Store {
         state.pendingPurges = Set(queueList.purges.keys)
     }
 
+    /// Merges individually read queues into a page that was built from counts, and sets them aside for the
+    /// ``ClusterWatch``.
     private mutating func addToCounts(_ rows: RowsRead, _ demand: Demand, at now: Duration) {
         guard !rows.queues.isEmpty || !rows.gone.isEmpty else { return }
         let queues = queueList.counted.store(rows, history: &state.history, at: now)
         guard counting(for: demand) != .off else { return }
+        // Other queues move up to fill the places of those that are gone.
         if !rows.gone.isEmpty { queueList.counted.arrange(demand.page, demand.focus.filter) }
         showCounted(demand)
         let total = state.counted?.counts.entries.count ?? 0
@@ -205,6 +227,8 @@ extension Store {
             items: queues, page: 1, pageSize: queues.count, filteredCount: total, totalCount: total)
     }
 
+    /// Stores the answer for the selected queue, and copies its figures into its row on the page and into the stored
+    /// list of all queues.
     private mutating func addToPage(_ answer: QueueInfo, at now: Duration) {
         let index = state.queues.value?.items.firstIndex { $0.id == answer.id }
         // If the list shows the queue as down, ignore this answer, because a single queue still reports its old
@@ -212,16 +236,18 @@ extension Store {
         if let index, state.queues.value?.items[index].isDown == true { return }
         let queue = state.history.record(detail: answer, at: now, isListed: index != nil)
         state.queue.value = queue
-        if let index { state.queues.value?.items[index].takeFigures(of: queue) }
+        if let index { state.queues.value?.items[index].copyFigures(from: queue) }
         if let index = whole.queues.value?.firstIndex(where: { $0.id == queue.id }) {
-            whole.queues.value?[index].takeFigures(of: queue)
+            whole.queues.value?[index].copyFigures(from: queue)
         }
     }
 
+    /// The row of a queue on the page, or among the queues that the screen shows beside the page.
     private func row(of id: QueueID) -> QueueInfo? {
         state.queues.value?.items.first { $0.id == id } ?? state.counted?.offPage.first { $0.id == id }
     }
 
+    /// The queue with this id from the loaded rows, or else the selected queue if it has this id.
     private func loadedQueue(_ id: QueueID) -> QueueInfo? {
         row(of: id) ?? state.queue.value.flatMap { $0.id == id ? $0 : nil }
     }
@@ -229,7 +255,7 @@ extension Store {
 
 extension QueueInfo {
     /// Copies the figures from a newer sample of the same queue. Does nothing if that sample has no message counts.
-    fileprivate mutating func takeFigures(of newer: QueueInfo) {
+    fileprivate mutating func copyFigures(from newer: QueueInfo) {
         guard newer.messagesReady != nil else { return }
         self.messages = newer.messages ?? self.messages
         self.messagesReady = newer.messagesReady ?? self.messagesReady

@@ -48,8 +48,9 @@ struct Store: Sendable {
     /// The lists that have too many items to fit on one page.
     var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
 
-    /// The lists that the panels can share with the diagnosis. If the chosen vhost is missing or closed to the user,
-    /// none are shared, so that the panels' own requests get the broker's error.
+    /// The lists that the panels can share with the diagnosis: those that fit on one page, and the wiring if there are
+    /// few queues and consumers. If the chosen vhost is missing or closed to the user, none are shared, so that the
+    /// panels' own requests get the broker's error.
     func shareableLists(in vhost: String?) -> Set<Resource> {
         if let vhost {
             let isOpen = state.vhosts.value?.contains { $0.name.exact == vhost.exact && !$0.isClosed } == true
@@ -57,7 +58,8 @@ struct Store: Sendable {
         }
         let shortLists = Set(Self.pagedLists).subtracting(longLists)
         let hasFewConsumers = (state.overview.value?.objectTotals.consumers ?? 0) <= Wiring.maxConsumers
-        return shortLists.contains(.queues) && hasFewConsumers ? shortLists.union([.wiring]) : shortLists
+        let canShareWiring = shortLists.contains(.queues) && hasFewConsumers
+        return canShareWiring ? shortLists.union([.wiring]) : shortLists
     }
 
     // MARK: Demand
@@ -72,14 +74,14 @@ struct Store: Sendable {
             if let resource = need.resource { sources[resource] = need.query }
         }
         for resource in shared where sources[resource] != nil {
-            if !previouslyShared.contains(resource) || state[outlineOf: resource].value == nil {
-                showPart(of: resource, demand)
-            }
+            let isNewlyShared = !previouslyShared.contains(resource)
+            if isNewlyShared || state[outlineOf: resource].value == nil { showChosenVhost(of: resource, demand) }
         }
         rearrangeQueues(demand)
     }
 
-    /// Drops the lists of the previous vhost. Returns the queries that must be sent again, even if they stay the same.
+    /// Drops the lists of the previous vhost. Returns the queries that supplied them, which the caller must restart.
+    /// The queries of shared lists are not returned, because their answers cover all vhosts and are still stored.
     mutating func leaveVhost() -> [Query] {
         let perVhostSources = sources.filter { $0.key.isPerVhost }
         for resource in perVhostSources.keys {
@@ -94,6 +96,9 @@ struct Store: Sendable {
     // MARK: Answers
 
     /// Stores an answer. Answers about nodes and leaders are ignored here, because ``ClusterWatch`` stores them.
+    ///
+    /// A list can serve two purposes. If it covers all vhosts, it is kept in `whole`. If it is the list that a panel
+    /// has requested, it is shown, unless the panel already gets its items from `whole`.
     mutating func receive(_ answer: Answer, to query: Query, _ demand: Demand, at now: Duration) {
         switch answer {
         case .overview(let overview): state.overview.store(state.history.record(overview, at: now), at: now)
@@ -106,19 +111,21 @@ struct Store: Sendable {
             receive(counts, demand, at: now)
         case .queue(let queue): receive(alone: queue, demand, at: now)
         case .exchanges(let page):
-            if query == .exchanges(vhost: nil) { keepWhole(page, of: .exchanges, in: \.exchanges, demand, at: now) }
+            if query == .exchanges(vhost: nil) {
+                storeWholeList(page, of: .exchanges, in: \.exchanges, demand, at: now)
+            }
             if query == .exchanges(vhost: demand.page.vhost), !comesFromSharedList(.exchanges, page) {
                 show(page, at: now)
             }
         case .connections(let page):
             if query == .connections(vhost: nil) {
-                keepWhole(page, of: .connections, in: \.connections, demand, at: now)
+                storeWholeList(page, of: .connections, in: \.connections, demand, at: now)
             }
             if query == .connections(vhost: demand.page.vhost), !comesFromSharedList(.connections, page) {
                 show(page, at: now)
             }
         case .channels(let page):
-            if query == .channels(vhost: nil) { keepWhole(page, of: .channels, in: \.channels, demand, at: now) }
+            if query == .channels(vhost: nil) { storeWholeList(page, of: .channels, in: \.channels, demand, at: now) }
             if query == .channels(vhost: demand.page.vhost), !comesFromSharedList(.channels, page) {
                 show(page, at: now)
             }
@@ -131,19 +138,23 @@ struct Store: Sendable {
         }
     }
 
+    /// Handles the failures that change what is stored: a queue that is gone, and bindings or consumers that the broker
+    /// will not list. Other errors reach the samples through ``updateFreshness(from:_:at:)``.
     mutating func receive(_ error: EndpointError, to query: Query, _ demand: Demand, at now: Duration) {
         switch (query, error) {
         case (.queue(let id), .notFound), (.queue(let id), .forbidden): queueList.rows.gone.insert(id)
         case (.survey(.bindings), _) where !error.isTemporary:
+            // A time without a value marks the list as unavailable, so that the wiring is shown without it.
             whole.bindings = Sample(sampledAt: now)
-            showPart(of: .wiring, demand)
+            showChosenVhost(of: .wiring, demand)
         case (.survey(.consumers), _) where !error.isTemporary:
             whole.consumers = Sample(sampledAt: now)
-            showPart(of: .wiring, demand)
+            showChosenVhost(of: .wiring, demand)
         default: break
         }
     }
 
+    /// Takes what the panels can use from an answer that was requested for the diagnosis.
     private mutating func receive(_ reading: Reading, _ demand: Demand, at now: Duration) {
         switch reading {
         case .counts(let entries): lengths[.queues] = entries.count
@@ -152,22 +163,25 @@ struct Store: Sendable {
         case .channels(let list): lengths[.channels] = list.count
         case .queue(let queue, let past?): state.history.record(past: past, of: queue.id, at: now)
         case .bindings(let list):
+            // With many queues, the panels read their own wiring, so the bindings and consumers are not kept here.
             whole.bindings = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
-            showPart(of: .wiring, demand)
+            showChosenVhost(of: .wiring, demand)
         case .consumers(let list):
             whole.consumers = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
-            showPart(of: .wiring, demand)
+            showChosenVhost(of: .wiring, demand)
         default: break
         }
     }
 
-    private mutating func keepWhole<Item>(
+    /// Records the length of a list of all vhosts. If the page holds the entire list, stores it at `list` and updates
+    /// the panel that shares it. Otherwise drops the stored list.
+    private mutating func storeWholeList<Item>(
         _ page: Page<Item>, of resource: Resource, in list: WritableKeyPath<WholeLists, Sample<[Item]>>,
         _ demand: Demand, at now: Duration
     ) {
         lengths[resource] = page.filteredCount
         whole[keyPath: list] = page.isComplete ? Sample(value: page.items, sampledAt: now) : Sample()
-        showPart(of: resource, demand)
+        showChosenVhost(of: resource, demand)
     }
 
     /// Whether the panels get their data from the shared list of all vhosts, rather than directly from this page.
@@ -177,26 +191,33 @@ struct Store: Sendable {
 
     /// Copies the chosen vhost's items from a list of all vhosts into the state. Does nothing unless that list is
     /// shared with the diagnosis and a panel has requested it.
-    private mutating func showPart(of resource: Resource, _ demand: Demand) {
+    private mutating func showChosenVhost(of resource: Resource, _ demand: Demand) {
         guard shared.contains(resource), sources[resource] != nil else { return }
         let vhost = demand.page.vhost
-        func part<Item>(_ list: Sample<[Item]>, _ vhostOf: (Item) -> String?) -> Sample<[Item]> {
-            vhost == nil ? list : list.map { $0.filter { vhostOf($0).exact == vhost.exact } }
+        func inVhost<Item>(_ list: Sample<[Item]>, _ vhostOf: (Item) -> String?) -> Sample<[Item]> {
+            guard vhost != nil else { return list }
+            return list.map { items in items.filter { vhostOf($0).exact == vhost.exact } }
         }
         switch resource {
         case .queues: showPageOfAllQueues(demand.page)
         case .exchanges:
-            if let (list, time) = part(whole.exchanges, \.vhost).news(since: nil) { show(Page(whole: list), at: time) }
+            if let (list, time) = inVhost(whole.exchanges, \.vhost).news(since: nil) {
+                show(Page(whole: list), at: time)
+            }
         case .connections:
-            if let (list, time) = part(whole.connections, \.vhost).news(since: nil) {
+            if let (list, time) = inVhost(whole.connections, \.vhost).news(since: nil) {
                 show(Page(whole: list), at: time)
             }
         case .channels:
-            if let (list, time) = part(whole.channels, \.vhost).news(since: nil) { show(Page(whole: list), at: time) }
+            if let (list, time) = inVhost(whole.channels, \.vhost).news(since: nil) {
+                show(Page(whole: list), at: time)
+            }
         case .wiring:
+            // Wait until the broker has answered or refused both lists.
             guard let time = whole.bindings.sampledAt, whole.consumers.sampledAt != nil else { return }
             let wiring = Wiring(
-                bindings: part(whole.bindings, \.vhost).value, consumers: part(whole.consumers, \.queue?.vhost).value)
+                bindings: inVhost(whole.bindings, \.vhost).value,
+                consumers: inVhost(whole.consumers, \.queue?.vhost).value)
             state.wiring.store(wiring, at: time)
         default: break
         }
@@ -219,8 +240,9 @@ struct Store: Sendable {
 
     // MARK: Freshness
 
-    /// Gives each sample the interval and the last error of its source, and marks the stale ones.
-    /// - Returns: Whether a sample on the screen is late, and when the next one will be.
+    /// Gives each sample the interval and the last error of its query, and marks the stale ones. A sample is stale if
+    /// its query has failed repeatedly, or if it is polled and has missed its refreshes.
+    /// - Returns: Whether a sample on the screen is stale, and when the next one there turns stale.
     mutating func updateFreshness(from scheduler: Scheduler, _ demand: Demand, at now: Duration) -> (
         isLate: Bool, nextExpiry: Duration?
     ) {
@@ -239,17 +261,23 @@ struct Store: Sendable {
                 sample.isStale = slot.failures >= PollingLimits.missedRefreshes || hasExpired
                 if let expiry, expiry > now, demand.isOnScreen(resource) { expiries.append(expiry) }
             }
-            // A missing object or permission does not make the endpoint stale.
+            // A refusal, such as for a missing object or permission, does not mean that the endpoint is slow.
             if sample.isStale, sample.error?.isRefusal != true, demand.isOnScreen(resource) { isLate = true }
-            // The vhost was deleted or is closed to this user. Drop its lists, so that no action can use their rows.
-            switch sample.error {
-            case .notFound, .forbidden: if resource.isPerVhost, resource != .wiring { sample.value = nil }
-            default: break
-            }
+            if Self.hasLostAccess(to: resource, error: sample.error) { sample.value = nil }
             state[outlineOf: resource] = sample
         }
+        // If the page of queues was dropped, drop the counts behind it too.
         if state.queues.value == nil, state.counted != nil { forgetCounts() }
         return (isLate, expiries.min())
+    }
+
+    /// Whether an error shows that a list's vhost was deleted or is closed to this user. The list must then be dropped,
+    /// so that no action can use its rows. The wiring is exempt, because it is still shown if a part of it is refused.
+    private static func hasLostAccess(to resource: Resource, error: EndpointError?) -> Bool {
+        switch error {
+        case .notFound, .forbidden: resource.isPerVhost && resource != .wiring
+        default: false
+        }
     }
 }
 

@@ -7,11 +7,11 @@ struct ObjectQueue: Sendable {
     /// The maximum number of queries that the scheduler gets at a time, which is enough to keep it busy.
     private static let maxAdmitted = 2 * LinkEstimate.concurrencyRange.upperBound
     /// The budget for these requests, in milliseconds of RabbitMQ's processing time. It refills by `perSecond` each
-    /// second, up to `most`, which allows a burst such as at startup.
-    private static let allowance = (perSecond: 32.0, most: 640.0)
+    /// second, up to `max`, which allows a burst such as at startup.
+    private static let allowance = (perSecond: 32.0, max: 640.0)
     /// The estimated cost of one request, in milliseconds of RabbitMQ's processing time. `history` is for reading an
-    /// object with its past samples, and `look` is for a recurring check of a client.
-    private static let costs = (history: 4.0, look: 1.0)
+    /// object with its past samples, and `check` is for a recurring check of a client.
+    private static let costs = (history: 4.0, check: 1.0)
     /// The maximum number of queues in one batch request. The history of each is about 26 kB.
     private static let maxBatchSize = 40
     /// The time that RabbitMQ spends on each queue that it filters out of a list.
@@ -28,7 +28,8 @@ struct ObjectQueue: Sendable {
     private var unlisted: Set<QueueID> = []
     /// The requests that have failed, and when each may be sent again.
     private var postponed: [DetailRequest: Duration] = [:]
-    private var credit = allowance.most
+    /// What is left of the budget, in milliseconds. It may be negative after an expensive request.
+    private var credit = allowance.max
     private var creditedAt = Duration.zero
 
     /// The minimum number of queues for which one batch request for their histories is quicker than a request for each.
@@ -42,6 +43,8 @@ struct ObjectQueue: Sendable {
         return batchRoundTrips + 1
     }
 
+    /// Makes `requests` the only ones that are wanted, and forgets all others. A request that is already admitted or is
+    /// still postponed is not queued again.
     mutating func replaceWaiting(by requests: [DetailRequest], at now: Duration) {
         postponed = postponed.filter { $0.value > now }
         let wantedRequests = Set(requests)
@@ -51,19 +54,29 @@ struct ObjectQueue: Sendable {
         waiting = requests.filter { !admittedRequests.contains($0) && postponed[$0] == nil }[...]
     }
 
-    /// Moves waiting requests to `admitted` while there is room. If `isRationed`, each one uses up some of the budget
-    /// for the broker's time, and none is moved once that is spent.
+    /// Refills the budget for the broker's time, and moves waiting requests to `admitted` while there is room and
+    /// budget.
+    ///
+    /// - Parameters:
+    ///   - minBatchSize: See ``minBatchSize(roundTrip:queueCount:)``.
+    ///   - isRationed: Whether the requests use up the budget.
     mutating func admit(minBatchSize: Int?, isRationed: Bool, at now: Duration) {
-        credit = min(Self.allowance.most, credit + (now - creditedAt) / .seconds(1) * Self.allowance.perSecond)
+        let elapsedSeconds = (now - creditedAt) / .seconds(1)
+        credit = min(Self.allowance.max, credit + elapsedSeconds * Self.allowance.perSecond)
         creditedAt = now
         while admitted.count < Self.maxAdmitted, credit > 0, let query = takeNext(minBatchSize: minBatchSize) {
             admitted.append(query)
-            if isRationed {
-                credit -= query.requests.reduce(0) { $0 + ($1.isRepeated ? Self.costs.look : Self.costs.history) }
-            }
+            if isRationed { credit -= Self.cost(of: query) }
         }
     }
 
+    /// The estimated time that RabbitMQ spends on a query, in milliseconds.
+    private static func cost(of query: Query) -> Double {
+        query.requests.reduce(0) { total, request in total + (request.isRepeated ? costs.check : costs.history) }
+    }
+
+    /// Removes a query that has ended. If it was a batch, the queues that are missing from `readings` go to the front
+    /// of the waiting requests, to be read individually.
     mutating func finish(_ query: Query, with readings: [Reading]) {
         admitted.removeAll { $0 == query }
         guard case .histories(var missingIDs) = query else { return }
@@ -78,9 +91,11 @@ struct ObjectQueue: Sendable {
         postponed[request] = now + PollingLimits.singleRetry
     }
 
+    /// Removes the next query to send from the waiting requests. It is a batch if the most urgent request is for a
+    /// queue and enough other queues are waiting too, and otherwise a single request.
     private mutating func takeNext(minBatchSize: Int?) -> Query? {
-        if let minBatchSize, waiting.first.flatMap(listableQueue) != nil {
-            let ids = Array(waiting.compactMap(listableQueue).prefix(Self.maxBatchSize))
+        if let minBatchSize, waiting.first.flatMap(batchableQueue) != nil {
+            let ids = Array(waiting.compactMap(batchableQueue).prefix(Self.maxBatchSize))
             if ids.count >= minBatchSize {
                 let batchedRequests = Set(ids.map(DetailRequest.queue))
                 waiting.removeAll(where: batchedRequests.contains)
@@ -90,13 +105,16 @@ struct ObjectQueue: Sendable {
         return waiting.popFirst().map(Query.object)
     }
 
-    private func listableQueue(_ request: DetailRequest) -> QueueID? {
+    /// The queue that a request is for; nil for any other request, and for a queue that an earlier batch did not
+    /// return.
+    private func batchableQueue(_ request: DetailRequest) -> QueueID? {
         guard case .queue(let id) = request, !unlisted.contains(id) else { return nil }
         return id
     }
 }
 
 extension Query {
+    /// The requests for individual objects that this query answers.
     fileprivate var requests: [DetailRequest] {
         switch self {
         case .object(let request): [request]

@@ -13,6 +13,7 @@ extension Source {
         case .vhosts: return .vhosts(try await endpoint.vhosts())
         case .queues:
             let census = try await (endpoint as? any QueueCounting)?.census(vhost: nil)
+            // `CountedQueues` sorts the entries by id.
             if let census { return .counts(CountedQueues(census).counts.entries) }
             return .counts(try await endpoint.queueCounts())
         case .settings: return .settings(try await endpoint.queueOutlines())
@@ -22,22 +23,13 @@ extension Source {
         case .connections: return .connections(try await endpoint.everyConnection(vhost: nil))
         case .consumers: return .consumers(try await endpoint.consumers(vhost: nil))
         case .channels: return .channels(try await endpoint.everyChannel(vhost: nil))
-        case .limits:
-            guard let settings = endpoint as? any Configuring else { return nil }
-            let vhosts = try await settings.settings([.vhostLimit], vhost: nil, name: nil).vhostLimits
-            // Only an administrator may read the limits of users.
-            guard broker.hasUserLimits, broker.user?.has(.administrator) != false else {
-                return .limits(vhosts: vhosts, users: [])
-            }
-            if let rabbitMQ { return .limits(vhosts: vhosts, users: try await rabbitMQ.userLimits()) }
-            return .limits(
-                vhosts: vhosts, users: try await settings.settings([.userLimit], vhost: nil, name: nil).userLimits)
+        case .limits: return try await Self.readLimits(at: endpoint, broker, rabbitMQ: rabbitMQ)
         case .shovels:
-            return try await Self.ofPlugin("shovel", at: endpoint) { plugin throws(EndpointError) in
+            return try await Self.readPluginList("shovel", at: endpoint) { plugin throws(EndpointError) in
                 .shovels(try await plugin.shovels())
             }
         case .federationLinks:
-            return try await Self.ofPlugin("federation-upstream", at: endpoint) { plugin throws(EndpointError) in
+            return try await Self.readPluginList("federation-upstream", at: endpoint) { plugin throws(EndpointError) in
                 .federationLinks(try await plugin.federationLinks())
             }
         case .streamReaders: return try await rabbitMQ?.streamReaders().map(Reading.streamReaders)
@@ -49,9 +41,28 @@ extension Source {
         }
     }
 
-    /// Reads a list that a plugin provides. If the plugin's API is missing, this throws only if runtime parameters for
-    /// `component` exist, and otherwise returns nil.
-    private static func ofPlugin(
+    /// Reads the limits of the vhosts, and those of the users if this user may. Returns nil if the endpoint has no
+    /// settings.
+    private static func readLimits(
+        at endpoint: any Inspecting, _ broker: EndpointCapabilities, rabbitMQ: (any Surveying)?
+    ) async throws(EndpointError) -> Reading? {
+        guard let settings = endpoint as? any Configuring else { return nil }
+        let vhosts = try await settings.settings([.vhostLimit], vhost: nil, name: nil).vhostLimits
+        // Only an administrator may read the limits of users.
+        guard broker.hasUserLimits, broker.user?.has(.administrator) != false else {
+            return .limits(vhosts: vhosts, users: [])
+        }
+        if let rabbitMQ { return .limits(vhosts: vhosts, users: try await rabbitMQ.userLimits()) }
+        return .limits(
+            vhosts: vhosts, users: try await settings.settings([.userLimit], vhost: nil, name: nil).userLimits)
+    }
+
+    /// Reads a list that a plugin provides. Returns nil if the broker does not have the plugin's API and does not
+    /// appear to use the plugin.
+    ///
+    /// - Parameter component: The component of the runtime parameters that configure the plugin.
+    /// - Throws: If the request fails, or if the API is missing although such parameters exist.
+    private static func readPluginList(
         _ component: String, at endpoint: any Inspecting,
         _ read: (any Forwarding) async throws(EndpointError) -> Reading
     ) async throws(EndpointError) -> Reading? {
@@ -60,6 +71,7 @@ extension Source {
         do throws(EndpointError) {
             return try await read(plugin)
         } catch .refused(let resource, let reason) {
+            // Listing runtime parameters requires the `policymaker` tag.
             guard broker.user?.has(.policymaker) != false else { return nil }
             let parameters = try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil) ?? []
             guard parameters.contains(where: { $0.component == component }) else { return nil }
@@ -69,6 +81,8 @@ extension Source {
 }
 
 extension DetailRequest {
+    /// Reads the object for the diagnosis. Brokers other than RabbitMQ can only be asked for a queue, without its past
+    /// samples. Any other request to them yields `unanswered`.
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
         if try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying,
             let reading = try await read(atRabbitMQ: rabbitMQ, endpoint)
@@ -102,7 +116,8 @@ extension DetailRequest {
 }
 
 extension Source {
-    /// The reading of a broker that does not have this list.
+    /// The reading that stands in for this list if the broker does not provide it: an empty list for an optional
+    /// feature, and a failure for anything else.
     var empty: Reading {
         switch self {
         case .limits: .limits(vhosts: [], users: [])

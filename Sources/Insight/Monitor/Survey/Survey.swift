@@ -25,7 +25,8 @@ struct Survey: Sendable {
     /// keep changing, such as message counts. Any other list holds settings, which may be read much less often.
     private static let settingsInterval = Duration.seconds(30)
     /// For each kind of list, the minimum ratio of its polling interval to the time that the broker needs to produce
-    /// it. See ``Pace/costFactor``.
+    /// it. See ``Pace/costFactor``. `inDoubt` is for ``listsInDoubt``, and `urgent` is for the queues and for a hurried
+    /// check.
     private static let costFactors = (
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
@@ -35,7 +36,7 @@ struct Survey: Sendable {
     private static let maxSettingsInterval = Duration.seconds(600)
     /// The interval for checking again on a list that the broker does not provide.
     private static let absentInterval = Duration.seconds(300)
-    /// A list is overdue this long after it would have turned stale on the screen.
+    /// A list counts as overdue if it is still missing this long after its last answer has turned stale.
     private static let grace = Duration.seconds(10)
     /// The maximum time between two evaluations of the diagnosis if no answer arrives, as a multiple of `tick`.
     private static let maxTicksBetweenEvaluations = 1.5
@@ -46,6 +47,7 @@ struct Survey: Sendable {
     private var aftermath = AftermathWatch()
     /// The query for each list, and how often the diagnosis needs it.
     private var lists: [Source: (query: Query, pace: Pace)] = [:]
+    /// The lists that the broker does not provide.
     private var absent: Set<Source> = []
     private var readAt: [Source: Duration] = [:]
     /// The base polling interval of the diagnosis. The intervals of the lists are multiples of it.
@@ -70,8 +72,10 @@ struct Survey: Sendable {
 
     // MARK: Needs
 
+    /// Whether lists are read more often than usual, as they are just after the start and throughout a hurried check.
     func isEarly(at now: Duration) -> Bool { options.isHurried || now < Self.earlyTime }
 
+    /// The lists that a rule of the diagnosis must see again before it can decide.
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
 
     /// Returns the lists that the diagnosis needs polled. The result changes only if the arguments or ``listsInDoubt``
@@ -92,28 +96,32 @@ struct Survey: Sendable {
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
             needs.append(Need(query: query, priority: .background, pace: requestedPace))
         }
+        // Listing the nodes requires the `monitoring` tag. Without it, the alarms need a query of their own.
         if capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == false {
             needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))
         }
         return needs
     }
 
-    /// The individual objects to request next.
+    /// Admits as many waiting requests for individual objects as the budget allows, and returns a need for each
+    /// admitted request. `roundTrip` and `queueCount` decide whether queues are read in batches.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
-        let batchSize =
+        let minBatchSize =
             traits?.isRabbitMQ == true ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
-        objects.admit(minBatchSize: batchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
+        // Round the time down, so that the budget is refilled only once per tick.
+        objects.admit(minBatchSize: minBatchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
         return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
     }
 
-    /// The query for a list. Where possible it is the same one that a panel would send, so that the two share the
-    /// answer.
+    /// The query for a list; nil if the list needs none. Where possible it is the same query that a panel would send,
+    /// so that the two share the answer.
     private func query(for source: Source, _ broker: Circumstances, vhost: String?) -> Query? {
         switch source {
         case .overview: .overview
         case .nodes: .nodes
         case .vhosts: .vhosts
         case .queues where !broker.longLists.contains(.queues): .allQueues
+        // The diagnosis needs all vhosts, so it can share the panel's counts only while no vhost is chosen.
         case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
             .counts(vhost: nil)
         case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
@@ -126,6 +134,8 @@ struct Survey: Sendable {
         }
     }
 
+    /// How often to read a list. Its interval scales with the patience. Lists of changing figures are read on every
+    /// tick while `isEarly`, and so is every list of the embedded broker.
     private func pace(of source: Source, isEarly: Bool, isEmbedded: Bool) -> Pace {
         guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
         let scaledInterval = source.interval * (options.patience / Diagnosis.defaultPatience)
@@ -150,6 +160,9 @@ struct Survey: Sendable {
     /// Whether a query reads the queues for the diagnosis.
     func readsQueues(with query: Query) -> Bool { lists[.queues]?.query == query }
 
+    /// Passes an answer to the diagnosis if the diagnosis has asked for it, and remembers which lists the broker does
+    /// not provide.
+    ///
     /// - Parameter isDivided: Whether the nodes behind the address contradict each other.
     mutating func receive(_ answer: Answer, to query: Query, isDivided: Bool, at now: Duration) {
         if case .absent(let source) = answer {
@@ -159,7 +172,8 @@ struct Survey: Sendable {
         }
         let source = lists.first { $0.value.query == query }?.key
         if let source { readAt[source] = now }
-        guard source != nil || query == .alarms || objects.admitted.contains(query) else { return }
+        let isForDiagnosis = source != nil || query == .alarms || objects.admitted.contains(query)
+        guard isForDiagnosis else { return }
         if source == .queues, isDivided {
             return record(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
@@ -171,16 +185,18 @@ struct Survey: Sendable {
     /// Handles a failed query. A temporary failure of a list is not reported, because the query is retried and the list
     /// counts as overdue until then.
     mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
+        // The queues of a failed batch are requested again individually.
         if case .histories = query { return objects.finish(query, with: []) }
         if case .object(let request) = query { return receive(error, to: request, at: now) }
         guard !error.isTemporary else { return }
-        // Other answers also show the state of the nodes, so this failure is reported with the next evaluation.
+        // A failure of the node list is left to `recordClusterChanges`, which reports it with the states of the nodes.
         guard let source = lists.first(where: { $0.value.query == query })?.key, source != .nodes else { return }
         record(.failed(source, reason: error.message), at: now)
     }
 
-    /// Handles a failed request for one object. A request for a queue is retried until the broker answers or refuses
-    /// it, because the diagnosis would not ask for that queue again.
+    /// Handles a failed request for one object. It is retried after a temporary failure, and otherwise reported as
+    /// unanswered. A request for a queue is retried after any failure but a refusal, because the diagnosis would not
+    /// ask for that queue again.
     private mutating func receive(_ error: EndpointError, to request: DetailRequest, at now: Duration) {
         if error.isTemporary { return objects.postpone(request, at: now) }
         if !error.isRefusal {
@@ -197,6 +213,7 @@ struct Survey: Sendable {
         diagnosis.record(reading, at: now / .seconds(1))
         aftermath.record(reading, at: now / .seconds(1))
         switch reading {
+        // After the early phase, these routine readings can wait for the next regular evaluation.
         case .overview, .resources, .logins, .userConnections, .channelCount, .links:
             if isEarly(at: now) { needsEvaluation = true }
         default: needsEvaluation = true
@@ -210,7 +227,8 @@ struct Survey: Sendable {
         evaluatedAt + (options.isHurried ? PollingLimits.defaultInterval : tick * Self.maxTicksBetweenEvaluations)
     }
 
-    /// Brings the problems of a state up to date with its figures.
+    /// Tells the diagnosis what has changed in `state`. Then, if a new reading calls for it or a tick has passed, runs
+    /// the diagnosis, stores its results in `state`, and queues the objects that it wants to read next.
     mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
         recordClusterChanges(state, at: now)
         recordListChanges(state, scheduler, at: now)
@@ -228,16 +246,19 @@ struct Survey: Sendable {
 
     /// Passes the overdue lists and the shown backlogs to the diagnosis, if they have changed.
     private mutating func recordListChanges(_ state: MonitorState, _ scheduler: Scheduler, at now: Duration) {
+        // Nothing is polled during a pause, so no list may become overdue then.
         let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
         if overdueSources != exchange(&overdue, with: overdueSources) { record(.overdue(overdueSources), at: now) }
         let shownBacklogs = state.backlogs
         if shownBacklogs != exchange(&backlogs, with: shownBacklogs) { record(.backlogs(shownBacklogs), at: now) }
     }
 
+    /// Whether the diagnosis has waited too long for a list: its last request failed temporarily, its first request
+    /// hangs, or its last answer is too old.
     private func isOverdue(_ source: Source, _ scheduler: Scheduler, at now: Duration) -> Bool {
         guard let (query, pace) = lists[source] else { return false }
         let slot = scheduler[query]
-        // A refusal is an answer, and is reported as such.
+        // A permanent failure does not count, because it has already been reported as a failure.
         if let error = slot.error { return error.isTemporary }
         guard let readAt = readAt[source] else {
             guard slot.isInFlight, let sentAt = slot.sentAt else { return false }
@@ -255,9 +276,11 @@ struct Survey: Sendable {
 
     /// Passes the state of the connection and of the nodes to the diagnosis, if they have changed.
     private mutating func recordClusterChanges(_ state: MonitorState, at now: Duration) {
+        // While a new attempt to connect is under way, the last failure still stands.
         let failure = state.status == .connecting ? contactFailure : state.status.error?.message
         if failure != exchange(&contactFailure, with: failure) { record(.contact(failure: failure), at: now) }
         let reports = state.nodeReports
+        // Report an error of the node list only if the broker itself has answered with it.
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }
         guard reports != nodes || error != nodesError else { return }
         nodes = reports
@@ -303,7 +326,8 @@ extension MonitorState {
         return NodeReport.all(in: cluster, listed: nodes.value ?? [], areDated: clusterLog.isPolled)
     }
 
-    /// The backlogs of the loaded queues, so that the text of a problem can quote their current figures.
+    /// The backlogs of the loaded queues that have messages or an open problem, so that the text of a problem can quote
+    /// their current figures. Stale figures are left out.
     fileprivate var backlogs: [Backlog] {
         guard !queues.isStale else { return [] }
         let troubledIDs = Set(problems.open.map(\.subject.id))
