@@ -87,6 +87,7 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         let ignores = try ignoreList()
         let report = AuditReport(try await readSnapshot(), ignoring: ignores)
         try printReport(report)
+        // A report has no grade if the audit had to leave out a part of the broker.
         try failIfNeeded(worst: report.findings.map(\.severity).max(), isComplete: report.grade != nil)
     }
 
@@ -108,34 +109,42 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         }
     }
 
+    /// Prints what must be done before an upgrade to the release `goal`, for the definitions file or the live broker.
     private func printChecklist(for goal: Release) async throws {
-        func make(_ snapshot: UpgradeSnapshot) throws -> UpgradeChecklist {
+        func makeChecklist(_ snapshot: UpgradeSnapshot) throws -> UpgradeChecklist {
             do { return try UpgradeChecklist(snapshot, goal: goal) } catch {
                 throw Failure("--upgrade-to: \(error.reason)", .usage)
             }
         }
         let checklist: UpgradeChecklist
         if file != nil {
-            do { checklist = try make(UpgradeSnapshot(try await readSnapshot())) } catch let error as EndpointError {
+            do {
+                checklist = try makeChecklist(UpgradeSnapshot(try await readSnapshot()))
+            } catch let error as EndpointError {
                 throw Failure("--upgrade-to: \(error.reason)", .usage)
             }
         } else {
             checklist = try await remote.adding(addresses, for: .reading).withEndpoint { endpoint, _ in
-                try await make(UpgradeSnapshot.read(endpoint)).withSideEffects(at: endpoint)
+                try await makeChecklist(UpgradeSnapshot.read(endpoint)).withSideEffects(at: endpoint)
             }
         }
-        print(
-            format == .json ? try checklist.json.printableJSON() : checklist.text.map(\.visible).joined(separator: "\n")
-        )
+        if format == .json {
+            print(try checklist.json.printableJSON())
+        } else {
+            print(checklist.text.map(\.visible).joined(separator: "\n"))
+        }
         try failIfNeeded(worst: checklist.severity, isComplete: checklist.gaps.isEmpty)
     }
 
+    /// Throws exit code 1 if the worst finding reaches the `--fail-on` level, or if the audit is incomplete. With
+    /// `--fail-on never` it does not throw.
     private func failIfNeeded(worst: Severity?, isComplete: Bool) throws {
         guard let level = failOn.findingSeverity else { return }
         let reachesLevel = worst.map { $0 >= level } ?? false
         if !isComplete || reachesLevel { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
+    /// Reads what is to be audited, from `--file` or from the broker. An unknown `--vhost` is a usage error.
     private func readSnapshot() async throws -> BrokerSnapshot {
         if let file {
             return try snapshot(ofFile: file)
@@ -150,17 +159,22 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         }
     }
 
+    /// Reads a definitions file as if it were a broker. Throws a usage failure if the file cannot be used, or has
+    /// nothing to audit.
     private func snapshot(ofFile file: String) throws -> BrokerSnapshot {
         let path = try StandardStream.path(toRead: file)
-        let survey: BrokerSnapshot
+        let snapshot: BrokerSnapshot
         do throws(EndpointError) {
-            survey = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
+            snapshot = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
         } catch {
             guard case .notBegun(_, let reason) = error else { throw error.failure }
             throw Failure("--file: \(reason)", .usage)
         }
-        guard survey.isEmpty else { return survey }
-        throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
+        if snapshot.isEmpty {
+            let vhostClause = vhost.map { " in vhost '\($0)'" } ?? ""
+            throw Failure("--file: \(file) has no queue or exchange\(vhostClause)", .usage)
+        }
+        return snapshot
     }
 
     private func ignoreList() throws -> IgnoreList {

@@ -21,16 +21,16 @@ extension BrokerOptions {
         if faults, nodeCount == 1 { throw Failure("--faults requires a cluster: use --nodes 3", .usage) }
         let users = try login.users()
         OpenFiles.raiseLimit()
-        if let access = remoteAccessNotice(for: login.user) { Main.standardError(access) }
-        let path = ephemeral ? nil : data ?? defaultData
-        let options = path.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
+        if let notice = remoteAccessNotice(for: login.user) { Main.standardError(notice) }
+        let dataPath = ephemeral ? nil : (data ?? defaultData)
+        let dataOptions = dataPath.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
         let ports = try listeningPorts(
             defaultAMQP: defaultPort, defaultHTTP: defaultHTTPPort, hasTLS: tls != nil, isTLSOnly: isTLSOnly)
         do {
             var settings = settings(users: users, log)
             settings.management.tls = tls
             let services = try await RunningServices.start(
-                ClusterOptions(nodes: nodeCount, host: bind, data: options, allowsFaults: faults), ports: ports,
+                ClusterOptions(nodes: nodeCount, host: bind, data: dataOptions, allowsFaults: faults), ports: ports,
                 node: settings.node, management: settings.management, trouble: Self.printUnlessOnScreen,
                 progress: Self.progressReporter())
             do {
@@ -64,6 +64,8 @@ extension BrokerOptions {
         return ports
     }
 
+    /// The failure for an AMQP port that is in use. It suggests another port, and opening the console on the default
+    /// management port, in case another broker is running there.
     private func failure(amqpPortTaken error: ListenError, among ports: BrokerPorts) -> Failure {
         let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
         return Failure(
@@ -85,6 +87,7 @@ extension BrokerOptions {
             """, .unavailable)
     }
 
+    /// The `--bind` address with a port, such as "127.0.0.1:5672" or "[::1]:5672".
     private func address(_ port: Int) -> String { "\(bind):\(port)".bracketingHost }
 
     /// Writes to standard error, unless the console uses the screen.
@@ -103,16 +106,18 @@ extension BrokerOptions {
 }
 
 extension BrokerPorts {
-    var named: [(option: String, port: Int?)] {
+    /// Each port with the command-line option that sets it. In a cluster, it is the port of the first node.
+    var withOptionNames: [(option: String, port: Int?)] {
         [
             ("--amqp-port", amqp), ("--http-port", http), ("--amqps-port", amqps), ("--https-port", https),
             ("--metrics-port", metrics),
         ]
     }
 
-    /// The command-line option that requested a port; nil if the system chose the port.
+    /// The command-line option that requested a port; nil if the system chose the port. Each option covers one
+    /// consecutive port for each of the `nodes`.
     func option(of port: Int, nodes: Int) -> String? {
-        let match = named.first { _, firstPort in
+        let match = withOptionNames.first { _, firstPort in
             guard let firstPort else { return false }
             return (firstPort..<firstPort + nodes).contains(port)
         }
@@ -122,8 +127,9 @@ extension BrokerPorts {
     /// Throws if two options ask for the same port.
     func checkOverlap(nodes: Int) throws {
         // Port 0 asks for any free port, so it cannot overlap.
-        let fixedPorts = named.compactMap { option, port in
-            port.flatMap { $0 == 0 ? nil : (option: option, port: $0) }
+        var fixedPorts: [(option: String, port: Int)] = []
+        for (option, port) in withOptionNames {
+            if let port, port != 0 { fixedPorts.append((option: option, port: port)) }
         }
         for (index, second) in fixedPorts.enumerated() {
             // Each option takes one consecutive port for each node.

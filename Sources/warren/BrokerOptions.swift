@@ -76,7 +76,7 @@ struct BrokerOptions: ParsableArguments {
 
     @OptionGroup(title: "TLS") var tls: TLSArguments
 
-    /// The ports that the options name.
+    /// The ports that were given on the command line, without any defaults.
     var chosenPorts: BrokerPorts {
         var ports = BrokerPorts()
         ports.amqp = amqpPort
@@ -99,7 +99,7 @@ struct BrokerOptions: ParsableArguments {
                 ("--salvage", salvage), ("--tls-certificate", tls.certificate != nil),
                 ("--segment-size", segmentKiB != defaults.segmentKiB),
             ]
-            let portOptions = chosenPorts.named.map { ($0.option, $0.port != nil) }
+            let portOptions = chosenPorts.withOptionNames.map { ($0.option, $0.port != nil) }
             guard let (name, _) = (options + portOptions).first(where: { _, isGiven in isGiven }) else { return nil }
             return name
         }
@@ -126,7 +126,7 @@ struct BrokerOptions: ParsableArguments {
     }
 
     private func validatePorts() throws {
-        for (name, port) in chosenPorts.named {
+        for (name, port) in chosenPorts.withOptionNames {
             // Each further node uses the next port, and the last node's port must not exceed 65535.
             let highestPort = 65536 - (nodes ?? 1)
             guard let port, !(0...highestPort).contains(port) else { continue }
@@ -135,7 +135,7 @@ struct BrokerOptions: ParsableArguments {
     }
 
     /// Whether the broker is tuned for few messages; only the demo sets this, and there is no option for it. With few
-    /// messages, frequent snapshots and packing cost little and save a lot of memory.
+    /// messages, it costs little to snapshot quorum queues and defragment memory often, and that saves a lot of memory.
     var holdsFewMessages = false
 
     /// The limits of a node that ``holdsFewMessages``.
@@ -154,12 +154,15 @@ struct BrokerOptions: ParsableArguments {
             node.quorumLogBytes = Self.smallQuorumLogBytes
             node.maxIdleBytes = min(Self.smallMaxIdleBytes, node.memoryLimit / 16)
         }
+        // The request bodies that the management API holds count towards the node's memory limit.
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
-            node.report = { log.record($0, of: $1) }
-            management.loginRefused = { log.record(.loginRefused(user: $0, address: $1), of: "management") }
-            management.connectionClosed = {
-                log.record(.connectionClosed(user: "", address: $0, reason: $1), of: "management")
+            node.report = { event, nodeName in log.record(event, of: nodeName) }
+            management.loginRefused = { user, address in
+                log.record(.loginRefused(user: user, address: address), of: "management")
+            }
+            management.connectionClosed = { address, reason in
+                log.record(.connectionClosed(user: "", address: address, reason: reason), of: "management")
             }
         }
         return (node, management)
@@ -167,7 +170,8 @@ struct BrokerOptions: ParsableArguments {
 
     /// A message that says who can log in from other machines; nil if they cannot connect.
     func remoteAccessNotice(for user: String?) -> String? {
-        guard bind != "localhost", !ThisMachine.isOrigin(ofPeer: bind, localAddress: nil) else { return nil }
+        let isLoopback = bind == "localhost" || ThisMachine.isOrigin(ofPeer: bind, localAddress: nil)
+        if isLoopback { return nil }
         guard let user else {
             return """
                 warren: other machines can connect to \(bind), but guest cannot log in from there. If the broker has no \
@@ -180,10 +184,12 @@ struct BrokerOptions: ParsableArguments {
     /// The default data directory of `warren serve` (XDG Base Directory Specification: state).
     var standardData: String {
         let environment = ProcessInfo.processInfo.environment
-        let state = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
+        // The specification says to ignore a relative path.
+        let stateHome = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
         let home = environment["HOME"] ?? NSHomeDirectory()
         // A single node and a cluster cannot read each other's directories.
-        return (state ?? home + "/.local/state") + (nodeCount == 1 ? "/warren/data" : "/warren/cluster-\(nodeCount)")
+        let subdirectory = nodeCount == 1 ? "/warren/data" : "/warren/cluster-\(nodeCount)"
+        return (stateHome ?? home + "/.local/state") + subdirectory
     }
 }
 

@@ -37,7 +37,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
             "warren check --context production --format nagios": "the same for a monitoring system",
         ], unusedOptions: [HelpPage.amqp])
 
-    private static let seconds = 0...3_600
+    private static let validSeconds = 0...3_600
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
@@ -61,8 +61,8 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
 
     func validate() throws {
         for (option, value) in [("--for", time), ("--timeout", timeout), ("--wait", gate.wait ?? 0)]
-        where !Self.seconds.contains(value) {
-            throw ValidationError("\(option): use 0 to \(Self.seconds.upperBound) seconds")
+        where !Self.validSeconds.contains(value) {
+            throw ValidationError("\(option): use 0 to \(Self.validSeconds.upperBound) seconds")
         }
         if gate.question != nil, ![.text, .json].contains(format) {
             throw ValidationError("--safe-to-stop and --caught-up print only text or json")
@@ -71,22 +71,29 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
 
     func run() async throws {
         if let (question, node) = gate.question { return try await answer(question, about: node) }
-        var endpoint: String?
-        // The broker's label in the metrics must be the same whether or not the broker can be reached.
-        let broker = remote.context ?? (remote.addresses + addresses).min().map(Self.withoutLogin) ?? "localhost"
+        var endpointAddress: String?
         let check: Check
         do {
             check = try await remote.adding(addresses, for: .reading).withTarget { target in
-                endpoint = target.endpoints.first?.address
+                endpointAddress = target.endpoints.first?.address
                 return try await observe(target)
             }
         } catch {
-            if format == .json { print(try Check.document(endpoint: endpoint, error: "\(error)").printableJSON()) }
-            if format == .prometheus { printLines(PrometheusReport(failureOf: broker).lines) }
+            // A program that reads JSON or metrics gets a result in that format even if the check fails.
+            if format == .json {
+                print(try Check.document(endpoint: endpointAddress, error: "\(error)").printableJSON())
+            }
+            if format == .prometheus { printLines(PrometheusReport(failureOf: brokerLabel).lines) }
             throw error
         }
-        try printReport(of: check, broker: broker)
+        try printReport(of: check, broker: brokerLabel)
         if format != .nagios { try failIfNeeded(after: check) }
+    }
+
+    /// The broker's label in Prometheus metrics: its context, or else the first of its addresses in sorted order. It
+    /// comes from the command line alone, so that it is the same whether or not the broker can be reached.
+    private var brokerLabel: String {
+        remote.context ?? (remote.addresses + addresses).min().map(Self.withoutLogin) ?? "localhost"
     }
 
     /// Prints the result in the chosen format.
@@ -116,6 +123,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
 
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }
 
+    /// Removes the user and the password from an address: "http://ops:secret@mq" becomes "http://mq".
     private static func withoutLogin(_ address: String) -> String {
         // Remove everything up to the last `@`, except for a scheme and its `//`.
         address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { $0.1 }
@@ -127,7 +135,9 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     /// usual exit code 2 as a critical broker.
     static func nagiosReport(of error: any Error, arguments: [String]) -> NagiosReport? {
         let words = arguments.flatMap { $0.split(separator: "=", maxSplits: 1) }
-        let asksForNagios = zip(words, words.dropFirst()).contains { $0 == "--format" && $1 == Format.nagios.rawValue }
+        let asksForNagios = zip(words, words.dropFirst()).contains { option, value in
+            option == "--format" && value == Format.nagios.rawValue
+        }
         guard asksForNagios, words.contains("check") else { return nil }
         // An `ExitCode` is thrown after the report was printed, and a successful exit is for `--help` or `--version`.
         if error is ExitCode || exitCode(for: error).isSuccess { return nil }
@@ -137,6 +147,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
         return NagiosReport(error: failure.description, isBrokerDown: failure.status == .unavailable)
     }
 
+    /// Prints the answer to `--safe-to-stop` or `--caught-up`, and throws exit code 1 unless it is yes.
     private func answer(_ question: NodeGate.Question, about node: String) async throws {
         let result: NodeGate
         do {
@@ -145,13 +156,13 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
             if format == .json { print(try NodeGate.document(node: node, error: "\(error)").printableJSON()) }
             throw error
         }
-        print(
-            format == .text ? result.lines.map(\.visible).joined(separator: "\n") : try result.document.printableJSON())
+        if format == .text { printLines(result.lines) } else { print(try result.document.printableJSON()) }
         guard result.isYes else { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     /// Observes the broker until the question about a node is answered, and shows the progress meanwhile.
     private func observeGate(_ question: NodeGate.Question, about node: String) async throws -> NodeGate {
+        // `--for` applies only to `--safe-to-stop`. For `--caught-up`, the first yes is enough.
         let times = NodeGate.Times(
             observation: .seconds(question == .safeToStop ? time : 0), wait: .seconds(gate.wait ?? 0),
             timeout: .seconds(timeout))
@@ -170,26 +181,29 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
         }
     }
 
+    /// Runs the diagnosis on the broker for the time given by `--for`, and shows the progress meanwhile. Problems that
+    /// the user has muted in the console are muted here too.
     private func observe(_ target: RemoteTarget) async throws -> Check {
-        let file = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
+        let readingsFile = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
         let progress = ProgressLine()
         defer { progress.end() }
         let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
         let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
         var options = DiagnosisOptions()
         options.patience = target.context?.patience ?? options.patience
-        if let file { options.observer = { Self.write($0, to: file) } }
+        if let readingsFile { options.observer = { Self.write($0, to: readingsFile) } }
         do {
             return try await Check.observe(
                 target.endpoints, vhost: target.vhost, options: options, for: .seconds(time),
                 timeout: .seconds(timeout),
                 progress: { if progress.redraws { progress.show($0) } },
-                muting: { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) })
+                muting: { state in Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], state) })
         } catch EndpointError.notFound(let what) {
             throw Failure("--vhost: \(EndpointError.notFound(what).message)", .usage)
         }
     }
 
+    /// Appends one line of JSON to the `--readings` file. A failure is printed, but does not stop the check.
     private static func write(_ step: DiagnosisStep, to file: FileHandle) {
         do {
             try file.write(contentsOf: JSONEncoder().encode(step) + [UInt8(ascii: "\n")])

@@ -18,6 +18,8 @@ enum Confirmation {
 
     /// A line from the terminal. It is empty if the task is cancelled first.
     private static func readAnswer() async -> String {
+        // `readLine` blocks and cannot be cancelled, so it runs on its own thread. Waiting on a stream can be
+        // cancelled.
         let lines = AsyncStream<String> { continuation in
             Thread.detachNewThread { continuation.yield(readLine() ?? "") }
         }

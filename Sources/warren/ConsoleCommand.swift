@@ -33,10 +33,11 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @OptionGroup var display: DisplayOptions
 
     func run() async throws {
+        // This is the default command, so a mistyped subcommand arrives here as an address.
         for word in addresses { try WarrenCommand.checkSubcommands(in: [word]) }
         let remote = try remote.adding(addresses)
         try refuseUnusedOptions(remote)
-        // A password command may hang, so ctrl-c must work meanwhile.
+        // Connecting may run the context's password command, which can hang, so ctrl-c must work meanwhile.
         if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
             let outcome = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
             for endpoint in target.endpoints { await endpoint.shutdown() }

@@ -28,15 +28,15 @@ struct ConsoleSession {
         let environment = ProcessInfo.processInfo.environment
         let log = ActionLog.standard(environment: environment)
         var contexts = KnownContexts(display)
-        let first = contexts.add(first: broker)
-        let writer = try display.record.map { try RecordingWriter.create($0) }
+        let firstBroker = contexts.add(first: broker)
+        let recordingWriter = try display.record.map { try RecordingWriter.create($0) }
         try await Self.onScreen { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
             options.drills = ScratchCluster()
-            options.recording = writer
+            options.recording = recordingWriter
             options.onUnseenWarning = Main.warn
-            return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
+            return try ConsoleRunner(broker: firstBroker, options: options, open: contexts.open).run()
         }
     }
 
@@ -53,27 +53,29 @@ struct ConsoleSession {
 
     /// Runs work before the screen opens, such as starting the embedded broker or reading a password.
     ///
-    /// The signals that are normally blocked for the screen are allowed to end the process while the work runs, because
-    /// otherwise a start that hangs could not be interrupted. For an ephemeral cluster they stay blocked, because it
-    /// has to remove its directory.
-    static func beforeScreen<Value>(isEphemeral: Bool, _ start: () async throws -> Value) async throws -> Value {
-        guard Screen.isAvailable, !isEphemeral else { return try await start() }
-        let hasStarted = DispatchSemaphore(value: 0)
+    /// `Main` has blocked the signals that the screen handles. They are unblocked while the work runs, so that ctrl-c
+    /// can end the process if the work hangs. Pass true as `isEphemeral` to keep them blocked, because an ephemeral
+    /// cluster has to remove its temporary directory before the process ends.
+    static func beforeScreen<Value>(isEphemeral: Bool, _ work: () async throws -> Value) async throws -> Value {
+        guard Screen.isAvailable, !isEphemeral else { return try await work() }
+        let workEnded = DispatchSemaphore(value: 0)
         // Signal masks are per thread, so one extra thread with unblocked signals is enough to receive them.
         async let isBlockedAgain: Void = withCheckedContinuation { continuation in
             Thread.detachNewThread {
                 Screen.unblockSignals()
-                hasStarted.wait()
+                workEnded.wait()
                 Screen.blockSignals()
                 continuation.resume()
             }
         }
-        let outcome = await Result(start)
-        hasStarted.signal()
+        let outcome = await Result(work)
+        workEnded.signal()
         await isBlockedAgain
         return try outcome.get()
     }
 
+    /// Reads the broker once and draws one panel. If `diagnoses` is false, the header counts no problems. An unknown
+    /// `--vhost` is a usage error.
     func snapshot(at size: Size, panel: PanelID, diagnoses: Bool = true) async throws -> Snapshot {
         do {
             return try await Snapshot.capture(
@@ -92,7 +94,8 @@ struct ConsoleSession {
         try await withCheckedThrowingContinuation { continuation in
             let thread = Thread {
                 continuation.resume(with: Result { try work() })
-                // From here on a signal ends the process as usual, in case something hangs during the shutdown.
+                // Keep this thread alive with signals unblocked, so that a signal can end the process if the shutdown
+                // hangs.
                 Screen.unblockSignals()
                 while true { pause() }
             }

@@ -41,6 +41,7 @@ extension MessagesCommand {
                 if !options.yes, plans.contains(where: { $0.stage != .done }) {
                     try await Confirmation.ask(orFailWith: "nothing was changed")
                 }
+                // Ask all questions before the first conversion, so that a "no" leaves every queue unchanged.
                 var readdressedQueues: Set<QueueID> = []
                 for plan in plans where try allowReaddressing || confirmsReaddressing(plan) {
                     readdressedQueues.insert(plan.names.queue)
@@ -51,25 +52,26 @@ extension MessagesCommand {
             }
         }
 
-        /// Converts one queue, and throws if that does not succeed.
+        /// Converts one queue, and throws if that does not succeed. `readdressedQueues` are the queues for which the
+        /// user accepts that messages may lose their exchange or routing key.
         private func carryOut(
             _ plan: ConversionPlan, readdressing readdressedQueues: Set<QueueID>, at endpoint: RemoteEndpoint,
             of target: RemoteTarget
         ) async throws {
-            // Warn of duplicates now. The result mentions them too, but is never printed if this run is killed
-            // after its last change.
+            // A resumed conversion may have duplicated messages. Warn of that now, because the result, which says so
+            // too, is never printed if this run is killed after its last change.
             if plan.stage == .interrupted {
                 Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
             }
             var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
             order.allowsConversion = options.allowConversion
             order.allowsReaddressing = readdressedQueues.contains(order.from)
-            let failure = "\(order.from.name) was not converted"
+            let failureText = "\(order.from.name) was not converted"
             do {
                 let result = try await convert(order, at: endpoint, by: target.mover)
-                if result.problem != nil { throw Failure(failure, .no) }
+                if result.problem != nil { throw Failure(failureText, .no) }
             } catch EndpointError.notBegun(_, let reason) {
-                throw Failure("\(failure): \(reason)", .no)
+                throw Failure("\(failureText): \(reason)", .no)
             }
         }
 
@@ -87,17 +89,20 @@ extension MessagesCommand {
                     guard case .notBegun(_, let reason) = error else { throw error }
                     lines.append("    It cannot be converted: \(reason).")
                 }
-                for line in lines { dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible) }
+                for line in lines { printPlanLine(line) }
             }
             let sideEffects = try await SideEffects.read(plans.map { .convertQueue($0.names.queue) }, at: endpoint)
-            for line in sideEffects.sentences {
-                dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible)
-            }
+            for line in sideEffects.sentences { printPlanLine(line) }
             guard plans.count == ids.count else {
                 throw Failure(
                     "\((ids.count - plans.count).counting("queue")) cannot be converted; nothing was changed", .no)
             }
             return plans
+        }
+
+        /// Prints to standard output in a dry run, whose result is the plan, and otherwise to standard error.
+        private func printPlanLine(_ line: String) {
+            if dryRun { Main.standardOutput(line.visible) } else { Main.standardError(line.visible) }
         }
 
         /// Asks the user to accept that retries may be lost for messages that cannot keep their exchange or routing
@@ -117,6 +122,8 @@ extension MessagesCommand {
             return true
         }
 
+        /// Runs one conversion, records it in the action log, and prints its progress and result. A signal cancels it
+        /// cleanly.
         private func convert(_ order: MoveOrder, at endpoint: RemoteEndpoint, by mover: MessageMover) async throws
             -> ConversionResult
         {
@@ -129,8 +136,8 @@ extension MessagesCommand {
                     time: Date())
                 let result = try await Options.log.record(startRecord, result: MutationResult.converted) {
                     defer { progress.end() }
-                    return try await Conversion.run(order, at: endpoint, by: mover) {
-                        progress.show($1, of: $0.from.name)
+                    return try await Conversion.run(order, at: endpoint, by: mover) { currentMove, tally in
+                        progress.show(tally, of: currentMove.from.name)
                     }
                 }
                 Main.standardOutput("\(order.from.name): \(result.words)".visible)

@@ -83,6 +83,7 @@ struct DefinitionsCommand: Subcommand {
         func run() async throws {
             let (remote, file) = try source.brokerAndFile(remote, for: .changing)
             try await remote.withEndpoint { endpoint, target in
+                // Without `--yes` the broker is only read, so it may stay locked.
                 if yes { try target.checkAllowed(unlock: unlock) }
                 let request = try await source.request(file: file, vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
@@ -95,6 +96,7 @@ struct DefinitionsCommand: Subcommand {
                     comparison = try await request.afterImport.compare(with: endpoint)
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")
                 }
+                // Count the differences that an import would still have to send, and those that no import can remove.
                 let missing = comparison.sentCount + comparison.blockedCount
                 if missing > 0 { throw Failure("definitions still missing on the broker: \(missing)", .no) }
             }
@@ -144,7 +146,8 @@ struct DefinitionsCommand: Subcommand {
                 "Leave out ha-mode and the other mirroring keys of policies. Their other keys may then apply to quorum queues too."
         ) var stripMirroring = false
 
-        /// The broker that the arguments name, and the path of the file, which is empty with `--from`.
+        /// Splits the plain arguments. Returns `remote` with the broker's addresses added, and the path of the
+        /// definitions file, which is empty with `--from`.
         func brokerAndFile(_ remote: EndpointOptions, for use: EndpointOptions.Use) throws -> (EndpointOptions, String)
         {
             let operands = try Operands(words, from == nil ? ["FILE"] : [], at: remote, for: use)
@@ -157,6 +160,8 @@ struct DefinitionsCommand: Subcommand {
             }
         }
 
+        /// Reads the source definitions, from the `--from` broker or else from `file`, and returns the request to
+        /// compare a broker with them.
         func request(file: String, vhost: String?) async throws(EndpointError) -> DefinitionsComparison.Request {
             let environment = ProcessInfo.processInfo.environment
             let other = from.map {

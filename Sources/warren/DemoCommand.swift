@@ -32,6 +32,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @OptionGroup(title: "The broker") var login: LoginOptions
     @OptionGroup(title: "The console") var display: DisplayOptions
 
+    /// Starts the demo's broker, and runs the console on it, or the demo's script if there is no terminal. Stops the
+    /// broker afterwards.
     func run() async throws {
         var settings = try demoSettings()
         let broker = demoBroker
@@ -41,20 +43,22 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
             try await broker.start(defaultPort: 0, login: login, tls: broker.tls.load(log), log: log)
         }
         let workload = DemoWorkload(uris: try services.uris)
-        if let folder = broker.data,
+        // An existing data directory may have queues or exchanges with the demo's names but other settings.
+        if let dataDirectory = broker.data,
             let conflict = try await ConsoleSession.beforeScreen(isEphemeral: false, workload.conflict)
         {
             try await services.stop()
             throw Failure(
-                "--data \(folder) is not compatible with this demo: \(conflict). Use an empty directory", .usage)
+                "--data \(dataDirectory) is not compatible with this demo: \(conflict). Use an empty directory", .usage)
         }
         for policy in DemoWorkload.policies { try await services.endpoint.setPolicy(policy) }
+        // Show the totals of the demo's publishers and consumers in the cluster's timeline.
         services.countClients { workload.counts }
         settings.amqpAddress = services.amqpDescription
         settings.copiesOwner = broker.identity
         let embeddedBroker = try consoleBroker(for: services, settings: settings, reportingTo: workload)
         let outcome = await Result {
-            guard Screen.isAvailable else { return try await tellStory(on: embeddedBroker, workload) }
+            guard Screen.isAvailable else { return try await runScript(on: embeddedBroker, workload) }
             try await runConsole(on: embeddedBroker, workload)
         }
         try await services.stop()
@@ -64,7 +68,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     private func demoSettings() throws -> ConsoleSettings {
         var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
         settings.hasTour = Screen.isAvailable
-        // The shop's consumers take milliseconds, and its problems should show within the first seconds.
+        // The demo's consumers need only milliseconds for a message, so the diagnosis can wait just 3 seconds before it
+        // reports a stuck one. The demo's problems then appear soon after the start.
         settings.diagnosis.patience = display.patience ?? 3
         settings.isEmbedded = true
         return settings
@@ -105,28 +110,29 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     }
 
     /// How long the last confirmed messages may take to arrive on a busy machine.
-    private static let maxDelivery = Duration.seconds(120)
+    private static let maxDrainTime = Duration.seconds(120)
 
     /// Runs the demo's script (`DemoStory`), and counts the messages once all have had time to arrive. A signal cancels
     /// the script cleanly, so that the caller can remove the cluster's directory.
-    private func tellStory(on broker: ConsoleBroker, _ workload: DemoWorkload) async throws {
+    private func runScript(on broker: ConsoleBroker, _ workload: DemoWorkload) async throws {
         if display.record != nil {
             throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)
         }
-        // The story's changes are not the user's, so they stay out of the user's action log.
+        // The script's changes are not the user's, so they stay out of the user's action log.
         let directory = try TemporaryDirectory()
         defer { directory.remove() }
         let log = ActionLog(file: directory.url.appending(path: "actions.jsonl"))
         try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory is kept") {
-            let (story, storyContinuation) = AsyncStream.makeStream(of: Never.self)
-            // An error in the story cancels the traffic.
-            async let traffic: Void = workload.run(until: { for await _ in story {} }, draining: Self.maxDelivery)
+            // The stream has no elements; finishing it tells the traffic to stop. If the script throws instead, leaving
+            // this scope cancels the traffic.
+            let (scriptEnd, scriptEndContinuation) = AsyncStream.makeStream(of: Never.self)
+            async let traffic: Void = workload.run(until: { for await _ in scriptEnd {} }, draining: Self.maxDrainTime)
             do {
                 try await DemoStory.run(on: broker, actionLog: log, say: Main.standardOutput)
             } catch let failure as DemoStory.Failure {
                 throw Failure(failure.description, .unavailable)
             }
-            storyContinuation.finish()
+            scriptEndContinuation.finish()
             await traffic
         }
         try reportCounts(of: workload)

@@ -56,6 +56,8 @@ struct DisplayOptions: ParsableArguments {
         do throws(KeyFileErrors) {
             settings.keys = try KeyMap.load(path: keyFile, environment: environment)
         } catch {
+            // Errors in a file that `--keys` names stop the command. Errors in the default file are only shown in the
+            // console.
             if keyFile != nil { throw Failure("--keys: \(error)", .usage) }
             settings.problems = error.errors
         }

@@ -111,7 +111,7 @@ struct DrillCommand: Subcommand {
 
         /// How long the cleanup after a signal may take. It has to restart crashed nodes, which may take minutes.
         private static let cleanupPatience = Duration.seconds(600)
-        private static let width = 100
+        private static let reportWidth = 100
 
         private static func drill(_ name: String) throws -> Drill {
             guard let drill = Drill(rawValue: name) else {
@@ -150,10 +150,11 @@ struct DrillCommand: Subcommand {
             if remote.namesBroker || remote.vhost != nil || !remote.amqpAddresses.isEmpty {
                 throw ValidationError("a drill takes its broker from --uri and --management only")
             }
-            if (remote.login.user ?? remote.login.passwordFile) != nil {
+            if remote.login.user != nil || remote.login.passwordFile != nil {
                 throw ValidationError("a drill takes its login from --uri, or from WARREN_USER and WARREN_PASSWORD")
             }
-            if (remote.cacertfile ?? remote.certfile ?? remote.keyfile) != nil || !remote.metricsAddresses.isEmpty {
+            let hasTLSFiles = remote.cacertfile != nil || remote.certfile != nil || remote.keyfile != nil
+            if hasTLSFiles || !remote.metricsAddresses.isEmpty {
                 throw ValidationError("a drill does not read metrics, and takes its TLS files from its --uri")
             }
         }
@@ -165,12 +166,12 @@ struct DrillCommand: Subcommand {
             options.measuring = .seconds(measure)
             options.seed = seed ?? options.seed
             let (target, endpoints) = try target()
-            let scratch = ScratchCluster(options: options)
+            let scratchCluster = ScratchCluster(options: options)
             let risk = "nodes may be down, and queues warren.drill.* may be left behind"
             let outcome = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
                     try await runAll(drills) { drill, progress in
-                        guard let target else { return await scratch.run(drill, progress: progress) }
+                        guard let target else { return await scratchCluster.run(drill, progress: progress) }
                         return await drill.run(on: target, options: options, progress: progress)
                     }
                 }
@@ -179,7 +180,8 @@ struct DrillCommand: Subcommand {
             try failUnlessAllHold(outcome.get())
         }
 
-        /// The broker that the options name; nil for the throw-away cluster.
+        /// The broker that `--uri` names, and its management endpoints, which the caller must shut down. The broker is
+        /// nil if the drills run on a throw-away cluster.
         private func target() throws -> (DrillTarget?, [RemoteEndpoint]) {
             guard !uris.isEmpty else { return (nil, []) }
             let environment = ProcessInfo.processInfo.environment
@@ -220,19 +222,19 @@ struct DrillCommand: Subcommand {
             }
         }
 
-        /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state,
-        /// so no more are run.
+        /// Runs the drills in turn with `runDrill`, and prints their progress and reports. Stops after a drill that did
+        /// not finish, because the broker is then in an unknown state.
         private func runAll(
-            _ drills: [Drill], _ run: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
+            _ drills: [Drill], _ runDrill: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
         ) async throws -> [DrillReport] {
             var reports: [DrillReport] = []
             let line = ProgressLine()
             for drill in drills {
-                let report = await run(drill) { report in
-                    guard line.redraws, let check = report.checks.last, check.verdict == nil else { return }
-                    line.show(
-                        "\(drill.rawValue), step \(report.checks.count): \(check.saw.isEmpty ? check.claim : check.saw)"
-                            .visible)
+                let report = await runDrill(drill) { partialReport in
+                    // Show the step that is running, which is the last one and has no verdict yet.
+                    guard line.redraws, let check = partialReport.checks.last, check.verdict == nil else { return }
+                    let status = check.saw.isEmpty ? check.claim : check.saw
+                    line.show("\(drill.rawValue), step \(partialReport.checks.count): \(status)".visible)
                 }
                 line.end()
                 reports.append(report)
@@ -254,12 +256,11 @@ struct DrillCommand: Subcommand {
 
         private static func text(of report: DrillReport) -> String {
             let name = report.drill.rawValue
-            let place = report.broker.isEmpty ? "" : " on \(report.broker.visible)"
-            let lines =
-                ["== \(name)\(place)", report.drill.claim]
-                + report.lines(width: width) { TextWidth.wrap($0, $1) }.map(\.text.visible)
-            return (lines + ["", "\(name): \(report.summary) (\(Int(report.seconds.rounded(.up))) s)", ""]).joined(
-                separator: "\n")
+            let brokerClause = report.broker.isEmpty ? "" : " on \(report.broker.visible)"
+            let heading: [String] = ["== \(name)\(brokerClause)", report.drill.claim]
+            let steps = report.lines(width: reportWidth) { TextWidth.wrap($0, $1) }.map(\.text.visible)
+            let summary = "\(name): \(report.summary) (\(Int(report.seconds.rounded(.up))) s)"
+            return (heading + steps + ["", summary, ""]).joined(separator: "\n")
         }
 
         private func failUnlessAllHold(_ reports: [DrillReport]) throws {

@@ -60,6 +60,7 @@ struct EndpointOptions: ParsableArguments {
         return (file?.contexts ?? []).map(\.name).filter { $0.hasPrefix(prefix) }
     }
 
+    /// Whether a remote broker was specified, by its context or by an address.
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
 
     /// The first given option that applies only to a remote broker; nil if there is none.
@@ -96,7 +97,7 @@ struct EndpointOptions: ParsableArguments {
     /// Like ``adding(_:)``, for a command that needs a broker. If none is given, a reading command uses ``localBroker``
     /// and a changing command fails.
     func adding(_ words: [String], for use: Use) throws -> EndpointOptions {
-        guard words.isEmpty, !namesBroker else { return try adding(words) }
+        if !words.isEmpty || namesBroker { return try adding(words) }
         guard use == .reading else {
             throw Failure(
                 "ADDRESS is missing; specify a broker: its address, such as localhost, or --context NAME", .usage)
@@ -116,18 +117,24 @@ struct EndpointOptions: ParsableArguments {
         do {
             var plan = try await plan()
             let typedAddresses = try addresses.map { try BrokerAddress($0, allowsInsecure: insecure) }
+            // A context that logs in with a token has no password to ask for.
             let canPrompt = LoginPrompt.isAvailable && plan.context?.token == nil
             let connector = Connector(
                 typedAddresses + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
                 ask: canPrompt ? LoginPrompt.ask : nil,
                 say: Main.warn, knock: plan.tryLogin)
-            (plan.urls, plan.login) = try await connector.find()
+            // Try the addresses, to find the URLs that answer and a login that the broker accepts.
+            let (urls, acceptedLogin) = try await connector.find()
+            plan.urls = urls
+            plan.login = acceptedLogin
             return try RemoteTarget(plan)
         } catch {
             throw Failure(connecting: error, to: context)
         }
     }
 
+    /// Collects the settings for connecting, from the context and the command line. This opens the context's tunnel and
+    /// reads the password or token, which may run external commands.
     private func plan() async throws -> RemoteTarget.Plan {
         let environment = ProcessInfo.processInfo.environment
         let savedContext = try loadContext(environment: environment)
@@ -180,7 +187,8 @@ struct EndpointOptions: ParsableArguments {
     /// The user name from the URL, the context, `--user` or the environment; nil if there is none.
     private func user(of plan: RemoteTarget.Plan) throws -> String? {
         let urls = addresses.compactMap { try? EndpointURL($0) }
-        if let user = login.user, urls.contains(where: { $0.user != nil && $0.user != user }) {
+        let usersInURLs = urls.compactMap(\.user)
+        if let user = login.user, usersInURLs.contains(where: { $0 != user }) {
             throw Failure("--user and the URL specify different users: remove the login from the URL", .usage)
         }
         return urls.first?.user ?? plan.context?.user ?? plan.environment[Credentials.userVariable]
@@ -191,7 +199,8 @@ extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all endpoints afterwards.
     func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
         try await withTarget { target in
-            let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).index]
+            let answeringIndex = try await RemoteEndpoint.firstOverview(of: target.endpoints).index
+            let endpoint = target.endpoints[answeringIndex]
             do { return try await work(endpoint, target) } catch EndpointError.notFound(let object) {
                 // The API has answered, so the missing object is one that the user named.
                 throw Failure(EndpointError.notFound(object).message, .usage)
@@ -199,7 +208,8 @@ extension EndpointOptions {
         }
     }
 
-    /// Runs some work on the broker, and closes its endpoints afterwards.
+    /// Connects to the broker, runs some work on it, and closes its endpoints afterwards. An `EndpointError` is
+    /// rethrown as a ``Failure``. The options must name a broker, which ``adding(_:for:)`` ensures.
     func withTarget<Value>(_ work: (RemoteTarget) async throws -> Value) async throws -> Value {
         guard let target = try await target() else { preconditionFailure("adding(_:for:) names a broker") }
         let result = await Result { try await work(target) }
@@ -241,7 +251,8 @@ extension Failure {
         case let error as EndpointError: self = error.failure
         default:
             let isUnavailable = error is Connector.NotFound || error is Tunnel.Failure
-            self.init((context.map { "--context \($0): " } ?? "") + "\(error)", isUnavailable ? .unavailable : .usage)
+            let prefix = context.map { "--context \($0): " } ?? ""
+            self.init(prefix + "\(error)", isUnavailable ? .unavailable : .usage)
         }
     }
 }

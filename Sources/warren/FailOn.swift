@@ -8,6 +8,7 @@ enum FailOn: String, ExpressibleByArgument, CaseIterable {
 
     static let help = ArgumentHelp("Exit with 1 from this severity on.", valueName: "severity")
 
+    /// This level as the severity of a problem in `warren check`; nil for `never`.
     var problemSeverity: Problem.Severity? {
         switch self {
         case .note: .info
@@ -17,5 +18,6 @@ enum FailOn: String, ExpressibleByArgument, CaseIterable {
         }
     }
 
+    /// This level as the severity of a finding in `warren audit`; nil for `never`.
     var findingSeverity: Severity? { Severity(rawValue: rawValue) }
 }

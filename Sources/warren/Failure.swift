@@ -24,11 +24,11 @@ struct Failure: Error, CustomStringConvertible {
         self.status = status
     }
 
-    /// Parses user input from a place such as an option.
+    /// Runs `read`, which parses the value of an option such as "--uri", and returns its result.
     ///
-    /// - Throws: A usage failure that names the place, if `read` throws.
-    static func reading<Value>(_ place: String, _ read: () throws -> Value) throws(Failure) -> Value {
-        do { return try read() } catch { throw Failure("\(place): \(error)", .usage) }
+    /// - Throws: A usage failure that begins with the option's name, if `read` throws.
+    static func reading<Value>(_ option: String, _ read: () throws -> Value) throws(Failure) -> Value {
+        do { return try read() } catch { throw Failure("\(option): \(error)", .usage) }
     }
 }
 

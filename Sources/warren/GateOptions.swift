@@ -21,7 +21,9 @@ struct GateOptions: ParsableArguments {
 
     /// The question and the node that it is about; nil for an ordinary check.
     var question: (NodeGate.Question, node: String)? {
-        safeToStop.map { (.safeToStop, $0) } ?? caughtUp.map { (.caughtUp, $0) }
+        if let safeToStop { return (.safeToStop, node: safeToStop) }
+        if let caughtUp { return (.caughtUp, node: caughtUp) }
+        return nil
     }
 
     func validate() throws {

@@ -20,7 +20,7 @@ struct HelpPage {
             return text
         }
         var command: any ParsableCommand.Type = WarrenCommand.self
-        // The subcommands' names follow the two words "USAGE: warren".
+        // Find the command that this help is for. Its path of subcommands follows the two words "USAGE: warren".
         for word in usage.split(separator: " ").dropFirst(2) {
             guard let child = command.configuration.subcommands.first(where: { $0.name == word }) else { break }
             command = child
@@ -39,7 +39,10 @@ struct HelpPage {
         var isDropping = false
         return lines.filter { line in
             let isContinuation = line.hasPrefix("   ")
-            if !isContinuation { isDropping = unusedOptions.contains { (line + " ").hasPrefix("  \($0) ") } }
+            if !isContinuation {
+                // The trailing space keeps "--amqp" from matching "--amqp-port".
+                isDropping = unusedOptions.contains { option in (line + " ").hasPrefix("  \(option) ") }
+            }
             return !isDropping
         }
     }

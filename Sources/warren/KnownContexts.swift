@@ -26,11 +26,13 @@ struct KnownContexts {
     mutating func add(first broker: ConsoleBroker) -> ConsoleBroker {
         var broker = broker
         let address = broker.endpoints[0].address
-        let name = broker.settings.isEmbedded ? "embedded" : String(address.split(separator: "://").last ?? "")
+        // A broker that has no context gets a label of its own.
+        let addressWithoutScheme = String(address.split(separator: "://").last ?? "")
+        let name = broker.settings.isEmbedded ? "embedded" : addressWithoutScheme
         let label = broker.settings.context ?? ContextLabel(name, address: address, beside: labels)
         labels = [label] + labels.filter { $0.name != label.name }
         broker.settings.context = label
-        complete(&broker.settings)
+        addContextsAndNotifications(to: &broker.settings)
         if case .failure(let error) = file { broker.settings.problems.append(error) }
         return broker
     }
@@ -42,7 +44,7 @@ struct KnownContexts {
         if case .failure(let error) = file { throw Failure("\(error)", .usage) }
         guard !labels.isEmpty else { throw Failure("there are no contexts in \(try file.get().file)", .usage) }
         var settings = try display.settings()
-        complete(&settings)
+        addContextsAndNotifications(to: &settings)
         return settings
     }
 
@@ -54,13 +56,14 @@ struct KnownContexts {
             try knownContext
             ?? ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment).context(named: name)
         var broker = try await RemoteTarget(opening: context, login: login).broker(display)
-        complete(&broker.settings)
+        addContextsAndNotifications(to: &broker.settings)
         return broker
     }
 
-    private func complete(_ settings: inout ConsoleSettings) {
+    private func addContextsAndNotifications(to settings: inout ConsoleSettings) {
         settings.contexts = labels
         // Send no notifications in the demo, whose problems are deliberate.
-        settings.notify = settings.hasTour ? nil : (try? file.get().notify) ?? Notify()
+        let isDemo = settings.hasTour
+        settings.notify = isDemo ? nil : (try? file.get().notify) ?? Notify()
     }
 }

@@ -27,7 +27,8 @@ struct LoginOptions: ParsableArguments {
         }
     }
 
-    /// The users of a broker in this process, besides its stored ones.
+    /// The users of a broker in this process, besides its stored ones. `--user` and `--password-file` add an
+    /// administrator.
     func users() throws -> Users {
         guard (user == nil) == (passwordFile == nil) else {
             throw Failure(

@@ -19,12 +19,12 @@ enum Main {
             end(with: error)
         }
         let opensScreen = parsedCommand is any ConsoleHost && Screen.isAvailable
-        // Block the signals before any thread starts, so that only the screen receives them.
         if opensScreen {
+            // Block the signals before any thread starts, so that only the screen receives them.
             Screen.blockSignals()
             keepMemorySmall()
         }
-        let command = Carried(parsedCommand)
+        let command = SendableCommand(parsedCommand)
         let commandEnded = DispatchSemaphore(value: 0)
         Task.detached {
             await run(command.value)
@@ -32,15 +32,17 @@ enum Main {
         }
         // `dispatchMain` would unblock all signals on this thread, so they would be delivered here or to the handlers
         // of curses, and never reach the screen. With a screen, this thread therefore only waits, with signals blocked.
-        if opensScreen { commandEnded.wait() } else { waitInDispatch(commandEnded) }
+        if opensScreen { commandEnded.wait() } else { runDispatchMain(until: commandEnded) }
     }
 
+    /// Throws if the command line has an option that the subcommand does not take.
+    ///
     /// The parser assigns the console's options to `WarrenCommand` wherever they appear, so a subcommand that lacks
     /// them would silently ignore them. To catch that, the subcommand parses the arguments again on its own.
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
-        guard command != ConsoleCommand.self, let names = names(of: command, below: WarrenCommand.self), !names.isEmpty
-        else { return }
-        let candidates = possibleArguments(without: names)
+        guard command != ConsoleCommand.self else { return }
+        guard let path = subcommandPath(to: command, below: WarrenCommand.self), !path.isEmpty else { return }
+        let candidates = possibleArguments(without: path)
         var refusal = ""
         for arguments in candidates {
             do {
@@ -50,7 +52,7 @@ enum Main {
                 refusal = command.message(for: error)
             }
         }
-        throw Failure("\(refusal)\nSee 'warren \(names.joined(separator: " ")) --help'.", .usage)
+        throw Failure("\(refusal)\nSee 'warren \(path.joined(separator: " ")) --help'.", .usage)
     }
 
     /// The command line without the subcommand's names. The same word may also be an option's value, so there is
@@ -58,19 +60,27 @@ enum Main {
     private static func possibleArguments(without names: [String]) -> [[String]] {
         var candidates = [Array(CommandLine.arguments.dropFirst())]
         for name in names {
-            candidates = candidates.flatMap { words in
-                words.indices.filter { words[$0] == name }.map { Array(words[..<$0] + words[($0 + 1)...]) }
+            var shorterCandidates: [[String]] = []
+            for arguments in candidates {
+                for index in arguments.indices where arguments[index] == name {
+                    var remainingArguments = arguments
+                    remainingArguments.remove(at: index)
+                    shorterCandidates.append(remainingArguments)
+                }
             }
+            candidates = shorterCandidates
         }
         return candidates
     }
 
-    /// The words that lead to a subcommand; nil for the parser's own commands.
-    private static func names(of command: any ParsableCommand.Type, below parent: any ParsableCommand.Type) -> [String]?
+    /// The words that lead from `parent` to `command`, such as `["messages", "move"]`; nil for a command that the
+    /// parser provides, such as `help`.
+    private static func subcommandPath(to command: any ParsableCommand.Type, below parent: any ParsableCommand.Type)
+        -> [String]?
     {
         if parent == command { return [] }
         for child in parent.configuration.subcommands {
-            guard let rest = names(of: command, below: child) else { continue }
+            guard let rest = subcommandPath(to: command, below: child) else { continue }
             return [child.name] + rest
         }
         return nil
@@ -88,7 +98,9 @@ enum Main {
         warren_map_above(maxReusedBlockBytes)
     }
 
-    private static func waitInDispatch(_ commandEnded: DispatchSemaphore) {
+    /// Gives the main thread to Dispatch. `dispatchMain` never returns, so another thread ends the process once the
+    /// command has ended.
+    private static func runDispatchMain(until commandEnded: DispatchSemaphore) {
         Thread.detachNewThread {
             commandEnded.wait()
             exit(0)
@@ -97,7 +109,7 @@ enum Main {
     }
 
     /// Hands a command over to the task that runs it. Safe, because no other code uses the command after that.
-    private struct Carried: @unchecked Sendable {
+    private struct SendableCommand: @unchecked Sendable {
         let value: any ParsableCommand
         init(_ value: any ParsableCommand) { self.value = value }
     }
@@ -115,6 +127,7 @@ enum Main {
         }
     }
 
+    /// Prints an error and exits with the code that belongs to it.
     private static func end(with error: any Error) -> Never {
         if let report = CheckCommand.nagiosReport(of: error, arguments: CommandLine.arguments) {
             print(report.lines.map(\.visible).joined(separator: "\n"))
@@ -124,9 +137,11 @@ enum Main {
             standardError("warren: \(visible(failure.description))")
             exit(failure.status.rawValue)
         }
+        // Shells report the end by a signal as 128 plus its number.
         if let interrupted = error as? Interrupted { exit(128 + interrupted.signal) }
         let code = WarrenCommand.exitCode(for: error)
         let message = WarrenCommand.fullMessage(for: error)
+        // The parser throws for `--help` and `--version` too, with a successful exit code.
         if code.isSuccess {
             print(HelpPage.complete(message))
             exit(0)

@@ -45,13 +45,15 @@ struct MessagesCommand: Subcommand {
 
         func run() async throws {
             var (options, names) = try options.splittingOperands(words, ["QUEUE", "FILE"])
+            let queue = names[0]
+            let file = names[1]
             func save(to path: String) async throws {
-                try await options.run {
-                    MoveOrder(from: QueueID(vhost: $0, name: names[0]), to: .file(path), keeps: !take)
+                try await options.run { vhost in
+                    MoveOrder(from: QueueID(vhost: vhost, name: queue), to: .file(path), keeps: !take)
                 }
             }
-            guard names[1] == StandardStream.name else {
-                return try await save(to: URL(filePath: names[1]).path(percentEncoded: false))
+            guard file == StandardStream.name else {
+                return try await save(to: URL(filePath: file).path(percentEncoded: false))
             }
             guard !take else {
                 throw Failure(
@@ -92,12 +94,15 @@ struct MessagesCommand: Subcommand {
             // Standard input may hold different messages on each run, so never resume an earlier restore from it.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
-            // Accept messages that were saved from different virtual hosts only if the user names both the queue and
-            // its vhost.
+            // The restore stops at a message from another queue than the first message's, unless the user names the
+            // target queue. It stops at a message from another vhost, unless the user names the vhost as well.
+            let acceptsAnyQueue = queue != nil
+            let acceptsAnyVhost = acceptsAnyQueue && options.remote.vhost != nil
             let source = RestoreFile(
                 path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
-                savedVhost: queue != nil && options.remote.vhost != nil ? nil : savedFrom.vhost,
-                savedQueue: queue == nil ? savedFrom.name : nil)
+                savedVhost: acceptsAnyVhost ? nil : savedFrom.vhost,
+                savedQueue: acceptsAnyQueue ? nil : savedFrom.name)
+            // Without a target queue, the messages return to their own vhost rather than to that of the context.
             let preferredVhost = queue == nil ? savedFrom.vhost : nil
             try await options.run(preferring: preferredVhost, otherwise: savedFrom.vhost) { vhost in
                 let name = queue ?? savedFrom.name
@@ -156,16 +161,17 @@ struct MessagesCommand: Subcommand {
             guard let to else {
                 return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
             }
+            // `--to` is QUEUE or CONTEXT:QUEUE. An empty context stands for this broker.
             let parts = to.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let context = parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil
-            let name = parts[parts.count - 1]
-            if name.isEmpty { throw Failure("--to requires a queue name", .usage) }
-            if context == nil, toVhost == nil, name.exact == queue.exact {
+            let targetQueue = parts[parts.count - 1]
+            if targetQueue.isEmpty { throw Failure("--to requires a queue name", .usage) }
+            if context == nil, toVhost == nil, targetQueue.exact == queue.exact {
                 throw Failure("--to must name another queue", .usage)
             }
-            let other = try await openTarget(inContext: context)
-            try await options.run(to: other, in: toVhost ?? other?.context?.vhost) {
-                MoveOrder(from: QueueID(vhost: $0, name: queue), to: .queue(name))
+            let otherBroker = try await openTarget(inContext: context)
+            try await options.run(to: otherBroker, in: toVhost ?? otherBroker?.context?.vhost) { vhost in
+                MoveOrder(from: QueueID(vhost: vhost, name: queue), to: .queue(targetQueue))
             }
         }
 
@@ -192,7 +198,8 @@ struct MessagesCommand: Subcommand {
 
         /// The directory for safety copies; nil if none may be made.
         func safetyCopies(of target: RemoteTarget) -> String? {
-            noCopy || target.context?.allowsCopies == false ? nil : Options.log.copies(of: target.name)
+            if noCopy || target.context?.allowsCopies == false { return nil }
+            return Options.log.copies(of: target.name)
         }
     }
 
@@ -234,43 +241,51 @@ struct MessagesCommand: Subcommand {
             if printsMessages { Main.standardError(line) } else { Main.standardOutput(line) }
         }
 
-        /// Asks for confirmation, carries out the order that `make` returns for the vhost, and prints the result. The
-        /// vhost is the first of `--vhost`, `preferred`, the context's vhost and `fallback`.
+        /// Asks for confirmation, carries out a save, restore or move, and prints the result.
+        ///
+        /// - Parameters:
+        ///   - preferredVhost: The vhost to use if `--vhost` is not given. If it is nil, the context's vhost is used.
+        ///   - fallbackVhost: The vhost to use if the context has none either.
+        ///   - otherBroker: The broker of the target queue, if that is not the source's broker.
+        ///   - otherVhost: The vhost of the target queue, if that is not the source's vhost.
+        ///   - makeOrder: Creates the order for the chosen vhost.
         func run(
-            preferring preferred: String? = nil, otherwise fallback: String = "/", to other: RemoteTarget? = nil,
-            in otherVhost: String? = nil,
-            _ make: (String) -> MoveOrder
+            preferring preferredVhost: String? = nil, otherwise fallbackVhost: String = "/",
+            to otherBroker: RemoteTarget? = nil, in otherVhost: String? = nil, _ makeOrder: (String) -> MoveOrder
         ) async throws {
             let selection: MessageSelection
             do { selection = try MessageSelection(parsing: only) } catch {
                 throw Failure("--only: \(error.text)", .usage)
             }
-            try await remote.withEndpoint { endpoint, target in
-                var order = make(remote.vhost ?? preferred ?? target.context?.vhost ?? fallback)
+            try await remote.withEndpoint { endpoint, broker in
+                var order = makeOrder(remote.vhost ?? preferredVhost ?? broker.context?.vhost ?? fallbackVhost)
                 order.selection = selection
                 order.count = count ?? order.count
                 order.allowsConversion = consent.allowConversion
-                let brokers = [target] + (other.map { [$0] } ?? [])
-                order.safetyCopies = consent.safetyCopies(of: target)
-                for broker in brokers { try broker.checkAllowed(unlock: consent.unlock) }
+                order.safetyCopies = consent.safetyCopies(of: broker)
+                try broker.checkAllowed(unlock: consent.unlock)
+                try otherBroker?.checkAllowed(unlock: consent.unlock)
                 var destination: MessageMover.Destination?
-                var place = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
-                if other != nil || otherVhost != nil {
-                    let targetBroker = other ?? target
+                var heading = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
+                if otherBroker != nil || otherVhost != nil {
+                    let targetBroker = otherBroker ?? broker
                     let targetVhost = otherVhost ?? order.from.vhost
                     let targetEndpoint = try await firstAnsweringEndpoint(of: targetBroker)
                     destination = MessageMover.Destination(targetBroker.mover, at: targetEndpoint, vhost: targetVhost)
-                    place += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
+                    heading += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
                 }
+                // Report earlier moves whose process was killed, before this move is added to the action log.
                 for interruptedMove in try Self.log.claimInterruptedMoves() {
                     Main.warn(interruptedMove.interruption())
                 }
                 let tally: MoveTally
-                if order.target == .origin, yes || LoginPrompt.isAvailable {
-                    tally = try await sendBack(order, by: target.mover, at: endpoint, place: place)
+                // `sendBack` reads messages before it asks, so avoid it if the question could not be answered.
+                let canConfirm = yes || LoginPrompt.isAvailable
+                if order.target == .origin, canConfirm {
+                    tally = try await sendBack(order, by: broker.mover, at: endpoint, heading: heading)
                 } else {
                     tally = try await confirmAndMove(
-                        order, by: target.mover, at: endpoint, to: destination, place: place)
+                        order, by: broker.mover, at: endpoint, to: destination, heading: heading)
                 }
                 printResult(tally, of: order)
                 try failIfIncomplete(tally, of: order)
@@ -282,12 +297,14 @@ struct MessagesCommand: Subcommand {
             return broker.endpoints[index]
         }
 
+        /// Plans a move, asks for confirmation, and carries it out. `heading` names the queue and the broker in the
+        /// question. `destination` is nil unless the target is in another vhost or on another broker.
         private func confirmAndMove(
             _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint,
-            to destination: MessageMover.Destination?, place: String
+            to destination: MessageMover.Destination?, heading: String
         ) async throws -> MoveTally {
             let plan = try await mover.plan(order, at: endpoint, to: destination)
-            try await confirm(plan, place: place)
+            try await confirm(plan, heading: heading)
             return try await runUntilSignal {
                 try await carryOut(order, at: endpoint) { report in
                     // The broker may have changed while the user was asked, so plan again.
@@ -297,21 +314,24 @@ struct MessagesCommand: Subcommand {
             }
         }
 
+        /// Throws exit code 1 if the broker may have dropped a requeued message, or if selected messages were not moved
+        /// for certain. Stopping at `--count` is not a failure.
         private func failIfIncomplete(_ tally: MoveTally, of order: MoveOrder) throws {
             if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
-            if !tally.isComplete, tally.moved < order.count || tally.unsure > 0 {
+            let fallsShortOfCount = tally.moved < order.count || tally.unsure > 0
+            if !tally.isComplete, fallsShortOfCount {
                 throw Failure("not all messages were moved", .no)
             }
         }
 
         /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
-        /// description only if there are warnings.
-        private func confirm(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
+        /// description only if there are warnings. `heading` is the first line, which names the queue and the broker.
+        private func confirm(_ plan: MovePlan, heading: String, adding extraLines: [String] = []) async throws {
             let notice = MoveNotice(plan)
             let order = plan.order
             if yes, notice.warnings.isEmpty { return }
             var lines = [
-                "\(place).", order.isLook ? "The messages must be read to find their origins." : order.summary,
+                "\(heading).", order.isLook ? "The messages must be read to find their origins." : order.summary,
             ]
             if case .file(let file) = order.source, file.firstLine == nil {
                 lines.append(
@@ -326,42 +346,50 @@ struct MessagesCommand: Subcommand {
         /// Sends dead letters back to the queues in which they failed. Those queues are named in the message headers,
         /// so the messages are normally read before the user gives the final confirmation. But if requeueing them after
         /// a "no" could drop them, all checks and confirmations happen before anything is read.
-        private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String)
+        private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, heading: String)
             async throws -> MoveTally
         {
             var order = order
             var printedWarnings: [String] = []
             let readingPlan = try await MovePlan.read(order.look, at: endpoint)
             if readingPlan.isHarmedByReturn {
+                // Limit the move to the messages that are ready now, so that the confirmation covers all of them.
                 order.count = min(order.count, try await mover.countReady(in: order.from, at: endpoint))
                 guard order.count > 0 else { return MoveTally() }
                 let plan = try await MovePlan.read(order, at: endpoint)
-                var refusal = MoveTally()
-                refusal.problem = try await mover.obstacle(to: plan, at: endpoint)
-                guard refusal.problem == nil else { return refusal }
-                try await confirm(plan, withWarningsOf: readingPlan, place: place)
+                if let obstacle = try await mover.obstacle(to: plan, at: endpoint) {
+                    var refusal = MoveTally()
+                    refusal.problem = obstacle
+                    return refusal
+                }
+                try await confirm(plan, withWarningsOf: readingPlan, heading: heading)
+                // The user has confirmed without seeing the origins, and is not asked again.
                 order.isReviewed = false
                 printedWarnings = MoveNotice(plan).warnings
             } else if !MoveNotice(readingPlan).warnings.isEmpty {
-                try await confirm(readingPlan, place: place)
+                try await confirm(readingPlan, heading: heading)
             }
             return try await runUntilSignal { [order, printedWarnings] in
-                try await readAndSendBack(order, after: printedWarnings, by: mover, at: endpoint, place: place)
+                try await readAndSendBack(order, after: printedWarnings, by: mover, at: endpoint, heading: heading)
             }
         }
 
         /// Asks once for both the move and the reading before it, without repeating the warnings that they share.
-        private func confirm(_ plan: MovePlan, withWarningsOf readingPlan: MovePlan, place: String) async throws {
-            let holdWarnings = MoveNotice(readingPlan).warnings.filter { warning in
-                !MoveNotice(plan).warnings.contains { $0.hasSuffix(warning) }
+        private func confirm(_ plan: MovePlan, withWarningsOf readingPlan: MovePlan, heading: String) async throws {
+            let moveWarnings = MoveNotice(plan).warnings
+            var extraLines = MoveNotice(readingPlan).warnings.filter { readingWarning in
+                !moveWarnings.contains { $0.hasSuffix(readingWarning) }
             }
-            try await confirm(plan, place: place, adding: holdWarnings + (yes ? [] : [MoveNotice.onlyQuestion]))
+            if !yes { extraLines.append(MoveNotice.onlyQuestion) }
+            try await confirm(plan, heading: heading, adding: extraLines)
         }
 
-        /// Reads and holds the messages, and then sends them back. The `printedWarnings` are not printed again.
+        /// Reads and holds the messages, sends them back to their origins, and requeues those that are left. If
+        /// `order.isReviewed` is set, the user is shown the origins and asked first. Otherwise the user has already
+        /// confirmed, and only warnings that are not among `printedWarnings` are printed.
         private func readAndSendBack(
             _ order: MoveOrder, after printedWarnings: [String], by mover: MessageMover, at endpoint: RemoteEndpoint,
-            place: String
+            heading: String
         ) async throws -> MoveTally {
             let reading = ReadOrder.queue(order.from, count: order.look.count, safetyCopies: order.safetyCopies)
             let source = try await mover.begin(reading, at: endpoint)
@@ -371,7 +399,7 @@ struct MessagesCommand: Subcommand {
                 guard listedOrder.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
                 let plan = try await MovePlan.read(listedOrder, at: endpoint)
                 if listedOrder.isReviewed {
-                    try await confirm(plan, place: place)
+                    try await confirm(plan, heading: heading)
                 } else {
                     for warning in MoveNotice(plan).warnings where !printedWarnings.contains(warning) {
                         Main.standardError(warning.visible)
@@ -385,9 +413,10 @@ struct MessagesCommand: Subcommand {
             let risk = source.hold?.atRisk
             // Warn here after a cancellation or an error, because the caller then prints no result that would mention
             // the risk.
-            if let risk, Task.isCancelled || (try? result.get()) == nil { Main.warn(risk.clause) }
+            let endedEarly = Task.isCancelled || (try? result.get()) == nil
+            if let risk, endedEarly { Main.warn(risk.clause) }
             var tally = try result.get()
-            tally.atRisk += risk.map { [$0] } ?? []
+            if let risk { tally.atRisk.append(risk) }
             return tally
         }
 
@@ -405,12 +434,14 @@ struct MessagesCommand: Subcommand {
         /// Runs work that holds messages. A signal cancels it, so that they are requeued cleanly.
         private func runUntilSignal(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally
         {
-            // With this signal ignored, exceeding a file size limit fails the write, as a full disk does.
+            // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails
+            // instead, as on a full disk.
             signal(SIGXFSZ, SIG_IGN)
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
             return try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk, work)
         }
 
+        /// Runs `move`, records it in the action log, and shows the progress that it reports.
         private func carryOut(
             _ order: MoveOrder, at endpoint: RemoteEndpoint,
             _ move: @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws -> MoveTally
@@ -433,12 +464,16 @@ final class MoveProgress: Sendable {
     private let start = ContinuousClock.now
     private let shownAt = Mutex(ContinuousClock.now)
 
+    /// Shows how many messages have been moved, unless the last update was too recent. The line names `queue` if one is
+    /// given, and otherwise has the rate.
     func show(_ tally: MoveTally, of queue: String? = nil) {
-        guard tally.moved > 0 || tally.waitsFor != nil, shownAt.withLock({ .now - $0 >= line.interval }) else { return }
+        let hasProgress = tally.moved > 0 || tally.waitsFor != nil
+        guard hasProgress, shownAt.withLock({ .now - $0 >= line.interval }) else { return }
         shownAt.withLock { $0 = .now }
         let rate = Int(Double(tally.moved) / ((.now - start) / .seconds(1)))
-        let figures = queue.map { " from \($0.visible)" } ?? ", \(rate.grouped)/s"
-        line.show(tally.moved.counting("message") + figures + (tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""))
+        let sourceOrRate = queue.map { " from \($0.visible)" } ?? ", \(rate.grouped)/s"
+        let waitReason = tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""
+        line.show(tally.moved.counting("message") + sourceOrRate + waitReason)
     }
 
     func end() { line.end() }

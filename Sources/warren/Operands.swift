@@ -5,9 +5,12 @@ struct Operands {
     /// The command's own arguments.
     let values: [String]
 
+    /// Splits a command's plain arguments into the broker's addresses and the command's own arguments.
+    ///
     /// - Parameters:
+    ///   - words: The arguments that are not options, such as `["localhost", "orders", "dead.jsonl"]`.
     ///   - names: The names of the required arguments, such as `["QUEUE", "FILE"]`.
-    ///   - more: How many arguments may follow them.
+    ///   - more: How many optional arguments may follow the required ones.
     /// - Throws: A usage error that names the first missing argument.
     init(
         _ words: [String], _ names: [String], more: Int = 0, at remote: EndpointOptions, for use: EndpointOptions.Use
@@ -24,8 +27,8 @@ struct Operands {
         if let missing = names.dropFirst(values.count).first {
             let address = use == .changing ? "ADDRESS" : "[ADDRESS]"
             let usage = ([address] + names).joined(separator: " ")
-            let dash = missing == "FILE" ? ", where - is standard input or output" : ""
-            throw Failure("\(missing) is missing; the arguments are \(usage)\(dash)", .usage)
+            let fileHint = missing == "FILE" ? ", where - is standard input or output" : ""
+            throw Failure("\(missing) is missing; the arguments are \(usage)\(fileHint)", .usage)
         }
     }
 

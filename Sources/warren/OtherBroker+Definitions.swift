@@ -6,13 +6,16 @@ import WarrenManagementModel
 import WarrenRemote
 
 extension OtherBroker {
-    /// Connects to the broker and reads its definitions. An endpoint closes its connections when it is dropped.
+    /// Connects to the broker and reads its definitions. The endpoints need no shutdown, because they close their
+    /// connections when they are released.
     func definitions() async throws(EndpointError) -> DefinitionsSource {
         var source = try await DefinitionsSource.read(firstOf: try await endpoints())
         if !isURL { source.name = name }
         return source
     }
 
+    /// The management endpoints of the broker, whose `name` is either a URL or the name of a context.
+    /// - Throws: `notBegun` with the reason, for any failure.
     private func endpoints() async throws(EndpointError) -> [RemoteEndpoint] {
         do {
             guard isURL else {

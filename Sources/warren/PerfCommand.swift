@@ -119,8 +119,10 @@ struct PerfCommand: AsyncParsableCommand, Subcommand {
             Main.warn("this is the quick build, which is only partly optimised. For benchmarks, build with ./release")
         }
         let risk = "queues warren.perf.* may be left behind"
-        try show(
-            await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk) { try await measure(brokers) })
+        let reports = try await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk) {
+            try await measure(brokers)
+        }
+        try show(reports)
     }
 
     /// Runs all rounds on all brokers.

@@ -45,12 +45,13 @@ struct QueuesCommand: Subcommand {
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
         func run() async throws {
-            if let word = addresses.first(where: { $0.contains(where: "*<>~!".contains) }) {
+            let filterOperators: Set<Character> = ["*", "<", ">", "~", "!"]
+            for word in addresses where !filterOperators.isDisjoint(with: word) {
                 throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
             }
             let snapshot = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
             let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
-            snapshot.gap.map(Main.warn)
+            if let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
             if !filter.isEmpty, filteredSnapshot.monitor.queues.value?.items.isEmpty == true {
                 Main.warn("no queue matches the filter")
             }
@@ -137,12 +138,18 @@ struct QueuesCommand: Subcommand {
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
         /// Plans the changes to all queues, asks for confirmation, and only then makes the changes.
+        ///
+        /// - Parameters:
+        ///   - words: The broker's address and the names of the queues.
+        ///   - asksAlways: Whether even a harmless change needs confirmation.
+        ///   - plan: Plans the change to one queue.
         func run(on words: [String], asksAlways: Bool, _ plan: @escaping Planning) async throws {
             let operands = try Operands(words, ["QUEUE"], more: words.count, at: remote, for: .changing)
             try await operands.remote.withEndpoint { _, target in
                 var broker = try target.broker(DisplayOptions.parse([]))
                 if !dryRun {
                     try target.checkAllowed(unlock: unlock)
+                    // The changes run through a console without a screen, which must not refuse them as locked.
                     broker.settings.lock = .open
                 }
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
@@ -172,22 +179,25 @@ struct QueuesCommand: Subcommand {
         }
 
         /// Prints the plans and asks for confirmation. Harmless plans are skipped, except in a dry run or with
-        /// `asksAlways`. A queue whose name must be typed gets a separate question.
+        /// `asksAlways`. A queue whose name must be typed gets a separate question, and the others share a final one.
         private func confirm(
             _ plans: [UnattendedConsole.Plan], of queues: [QueueID], on address: String, asksAlways: Bool
         ) async throws {
             let refusal = "nothing was changed"
-            var needsQuestion = false
+            var needsFinalQuestion = false
             for (plan, queue) in zip(plans, queues) where dryRun || asksAlways || !plan.isHarmless {
-                let head = "Queue \(queue.name) in vhost \(queue.vhost) on \(address)"
-                let text = ([head] + plan.sentences.map { "    " + $0 }).map(\.visible).joined(separator: "\n")
+                let heading = "Queue \(queue.name) in vhost \(queue.vhost) on \(address)"
+                let text = ([heading] + plan.sentences.map { "    " + $0 }).map(\.visible).joined(separator: "\n")
                 if dryRun { Main.standardOutput(text) } else { Main.standardError(text) }
                 guard !dryRun, !yes else { continue }
-                needsQuestion = needsQuestion || !plan.needsTypedName
-                if plan.needsTypedName { try await Confirmation.ask(typing: queue.name, orFailWith: refusal) }
+                if plan.needsTypedName {
+                    try await Confirmation.ask(typing: queue.name, orFailWith: refusal)
+                } else {
+                    needsFinalQuestion = true
+                }
             }
             if dryRun { Main.warn("this was a dry run, so nothing was changed") }
-            if needsQuestion { try await Confirmation.ask(orFailWith: refusal) }
+            if needsFinalQuestion { try await Confirmation.ask(orFailWith: refusal) }
         }
     }
 }

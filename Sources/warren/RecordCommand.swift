@@ -67,19 +67,22 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
         }
     }
 
+    /// Records the broker until the task is cancelled or the file reaches its limit, and prints each event. With
+    /// `--probe`, it also measures confirms.
     private func record(_ target: RemoteTarget, with writer: RecordingWriter) async throws {
-        let queue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
+        let probeQueue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
         if probe {
-            try logStart(ofProbe: queue, at: target)
+            try logStart(ofProbe: probeQueue, at: target)
         }
         var diagnosis = DiagnosisOptions()
         diagnosis.patience = target.context?.patience ?? diagnosis.patience
         let clock = LocalClock(offset: .seconds(TimeZone.current.secondsFromGMT()))
         try await writer.record(
             target.name, at: target.endpoints, vhost: target.vhost, interval: target.context?.refresh ?? .seconds(1),
-            diagnosis: diagnosis, probe: probe ? (target.probe, queue) : nil
+            diagnosis: diagnosis, probe: probe ? (target.probe, probeQueue) : nil
         ) { event in
             let line = "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
+            // Keep the events out of standard output if the recording itself goes there.
             if file == StandardStream.name { Main.standardError(line) } else { Main.standardOutput(line) }
         }
     }
@@ -93,6 +96,7 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
 }
 
 extension RecordingWriter {
+    /// Creates a writer for a new file, or for standard output if `path` is "-". `limit` is the maximum size in bytes.
     static func create(_ path: String, limit: Int = defaultLimit) throws(Failure) -> RecordingWriter {
         guard path != StandardStream.name else {
             return RecordingWriter(descriptor: STDOUT_FILENO, name: "standard output", limit: limit)

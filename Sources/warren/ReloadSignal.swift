@@ -9,6 +9,7 @@ final class ReloadSignal {
     private let source = DispatchSource.makeSignalSource(signal: SIGHUP, queue: DispatchQueue(label: "warren.reload"))
 
     init(_ tls: ServerTLS, log: EventLog) {
+        // Turn off the default action, which ends the process. The dispatch source still receives the signal.
         signal(SIGHUP, SIG_IGN)
         source.setEventHandler { @Sendable in
             do {

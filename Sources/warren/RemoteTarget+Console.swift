@@ -10,7 +10,8 @@ import WarrenPanelKit
 import WarrenRemote
 
 extension RemoteTarget {
-    /// The broker for the console. `display` has the options that hold for every broker.
+    /// Sets this broker up for the console: its settings, and the means to move messages, probe and run drills. Options
+    /// in `display` override those of the context.
     func broker(_ display: DisplayOptions) throws -> ConsoleBroker {
         var settings = try display.settings(theme: context?.theme)
         settings.context = context.map(ContextLabel.init)
@@ -21,17 +22,19 @@ extension RemoteTarget {
         settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
-        let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
+        // Drills may use only AMQP addresses that are proven to reach this same broker.
+        let provenAddresses: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
         settings.probeName = ConfirmProbe.name()
         var broker = ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
             mover: mover, probe: probe,
-            drills: BrokerDrills(management: endpoints, vhost: vhost, addresses: proven))
+            drills: BrokerDrills(management: endpoints, vhost: vhost, addresses: provenAddresses))
         broker.tunnel = tunnel
         return broker
     }
 
-    /// Measures confirms through each node.
+    /// A probe that measures publisher confirms through each node. When it starts, it finds the AMQP address of every
+    /// node and verifies that those addresses reach this broker.
     var probe: ConfirmProbe {
         ConfirmProbe { vhost throws(EndpointError) in
             let listeners = try await amqp.findAll()

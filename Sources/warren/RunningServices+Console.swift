@@ -15,12 +15,13 @@ extension RunningServices {
         return MessageMover(origin: .thisProcess) { () throws(EndpointError) in addresses }
     }
 
-    /// The AMQP addresses for the console's dialogs; see `ConsoleSettings.amqpAddress`.
+    /// A function that gives the console's dialogs the AMQP address to show. For an embedded broker, that is always the
+    /// address of its first node.
     var amqpDescription: @Sendable (String, Overview?) -> String? {
         { [first = amqpAddresses.first] _, _ in first }
     }
 
-    /// Runs drills on this broker for the console.
+    /// Creates the runner with which the console runs drills on this broker.
     func drills() throws -> BrokerDrills {
         let addresses = try uris
         return BrokerDrills(management: [endpoint]) { _ throws(EndpointError) in addresses }
@@ -31,7 +32,7 @@ extension BrokerOptions {
     /// Identifies this embedded broker by its data directory, because all embedded brokers have the same address.
     /// Without a data directory the identity is random.
     var identity: String {
-        "embedded "
-            + (data.map { URL(filePath: $0).resolvingSymlinksInPath().path(percentEncoded: false) } ?? "\(UUID())")
+        guard let data else { return "embedded \(UUID())" }
+        return "embedded " + URL(filePath: data).resolvingSymlinksInPath().path(percentEncoded: false)
     }
 }

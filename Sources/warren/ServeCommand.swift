@@ -53,6 +53,7 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
         defer { log.finish() }
         let tls = try broker.tls.load(log)
         let reloadSignal = tls.map { ReloadSignal($0, log: log) }
+        // SIGHUP reloads the TLS files only for as long as this object is alive.
         defer { withExtendedLifetime(reloadSignal) {} }
         let services = try await signals.whileStarting(isEphemeral: broker.ephemeral) {
             try await broker.start(
@@ -64,9 +65,10 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
         try await serve(services, until: signals)
     }
 
-    /// Waits for a signal, and then stops the broker.
+    /// Waits for a signal or a disk failure, and then stops the broker. Throws if the disk failed.
     private func serve(_ services: RunningServices, until signals: StopSignals) async throws {
-        // If the disk of a single node fails, the program ends as after a signal. In a cluster only that node ends.
+        // If a single-node broker's disk fails, stop waiting and shut down. In a cluster, a disk failure stops only the
+        // affected node.
         let storageWatcher = Task {
             let failure = await services.storageFailure()
             if failure != nil { signals.cancel() }

@@ -68,16 +68,20 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
 
     func run() async throws {
         if panel == .contexts {
-            let snapshot = try await ofAllContexts(DisplayOptions.parse([]))
+            let snapshot = try await snapshotOfAllContexts(DisplayOptions.parse([]))
             return print(try formatted(snapshot))
         }
-        let isTable = format == .text && size == nil && panel.noun != nil
-        let isPicture = format == .text && !isTable
+        // As text, a list is printed as a plain table, unless `--size` asks for it as it appears on the screen.
+        let isListPanel = panel.noun != nil
+        let printsTable = format == .text && size == nil && isListPanel
+        let printsScreen = format == .text && !printsTable
+        // The screen's header counts the problems, so it needs the diagnosis too.
+        let needsDiagnosis = printsScreen || panel == .diagnosis
         let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
-            of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: isPicture || panel == .diagnosis,
-            withAllPages: isTable)
-        guard isTable, snapshot.isList else { return print(try formatted(snapshot)) }
-        snapshot.gap.map(Main.warn)
+            of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: needsDiagnosis,
+            withAllPages: printsTable)
+        guard printsTable, snapshot.isList else { return print(try formatted(snapshot)) }
+        if let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
         print(snapshot.table.joined(separator: "\n"))
     }
 
@@ -85,7 +89,7 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
         format == .text ? snapshot.text : try snapshot.json()
     }
 
-    private func ofAllContexts(_ display: DisplayOptions) async throws -> Snapshot {
+    private func snapshotOfAllContexts(_ display: DisplayOptions) async throws -> Snapshot {
         guard try !remote.adding(addresses).namesBroker else {
             throw Failure(
                 "--panel contexts queries all contexts in config.yaml: leave out the address and --context", .usage)
@@ -113,6 +117,7 @@ extension EndpointOptions {
                 broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
             let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)
             guard withAllPages else { return snapshot }
+            // Read the other pages from the endpoint that supplied the first one.
             let endpoint = target.endpoints.first { $0.address == snapshot.monitor.endpoint } ?? target.endpoints[0]
             return try await snapshot.withAllPages(from: endpoint)
         }

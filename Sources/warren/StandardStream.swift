@@ -17,6 +17,7 @@ enum StandardStream {
         do {
             let handle: FileHandle
             do {
+                // Remove the file as soon as it is open, so that nothing is left behind if the process is killed.
                 defer { directory.remove() }
                 try Data().write(to: copy)
                 handle = try FileHandle(forUpdating: copy)

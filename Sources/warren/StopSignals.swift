@@ -7,15 +7,17 @@ import WarrenPOSIX
 final class StopSignals: @unchecked Sendable {
     private let sources: [any DispatchSourceSignal]
     private let stream: AsyncStream<Int32>
-    private let send: AsyncStream<Int32>.Continuation
-    private let isStarting = Mutex(false)
+    private let continuation: AsyncStream<Int32>.Continuation
+    private let exitsOnSignal = Mutex(false)
 
     /// How long a command may take to requeue its messages or to delete its queues after a signal.
     static let cleanupTime = Duration.seconds(15)
 
     /// Installs the handlers. From then on, these signals no longer end the process by themselves.
     init(_ numbers: [Int32] = [SIGTERM, SIGINT]) {
-        (stream, send) = AsyncStream.makeStream(of: Int32.self)
+        let (stream, continuation) = AsyncStream.makeStream(of: Int32.self)
+        self.stream = stream
+        self.continuation = continuation
         sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
         for (number, source) in zip(numbers, sources) {
             signal(number, SIG_IGN)
@@ -24,22 +26,24 @@ final class StopSignals: @unchecked Sendable {
         }
     }
 
+    /// Called for each signal. Passes it to ``wait()``, or ends the process if a broker is still starting.
     private func received(_ number: Int32) {
-        if isStarting.withLock({ $0 }) { exit(0) }
-        send.yield(number)
+        if exitsOnSignal.withLock({ $0 }) { exit(0) }
+        continuation.yield(number)
     }
 
-    /// Starts a broker. A signal during the start ends the process immediately, because a start may be slow or hang,
-    /// and the journal survives an exit at any moment. For an ephemeral broker the signal is deferred, because that
-    /// broker has no journal to read and has to remove its directory.
+    /// Runs `start`, which starts a broker. A signal during the start ends the process immediately, because a start may
+    /// be slow or hang, and the journal survives an exit at any moment. For an ephemeral broker, the signal is kept for
+    /// ``wait()`` instead, because that broker has no journal to read and has to remove its directory.
     func whileStarting<Value>(isEphemeral: Bool, _ start: () async throws -> Value) async rethrows -> Value {
-        isStarting.withLock { $0 = !isEphemeral }
-        defer { isStarting.withLock { $0 = false } }
+        exitsOnSignal.withLock { $0 = !isEphemeral }
+        defer { exitsOnSignal.withLock { $0 = false } }
         return try await start()
     }
 
     /// Runs work that cleans up when it is cancelled. The first signal cancels it. A further ctrl-c, or a cleanup that
-    /// takes longer than `patience`, ends the program immediately and prints `risk`.
+    /// takes longer than `patience`, ends the program immediately and prints `risk`, which says what may be left
+    /// behind.
     ///
     /// - Throws: ``Interrupted`` once the work has ended after a signal, and otherwise the error of the work.
     static func run<Value: Sendable>(
@@ -86,8 +90,8 @@ final class StopSignals: @unchecked Sendable {
         return nil
     }
 
-    /// Ends the waiting.
-    func cancel() { send.finish() }
+    /// Makes ``wait()`` return nil instead of waiting for further signals.
+    func cancel() { continuation.finish() }
 
     deinit {
         for source in sources { source.cancel() }

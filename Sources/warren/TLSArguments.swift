@@ -54,20 +54,23 @@ struct TLSArguments: ParsableArguments {
         if (certificate == nil) != (key == nil) {
             throw ValidationError("--tls-certificate and --tls-key must be used together")
         }
-        let needCertificate = [
+        let optionsNeedingCertificate = [
             ("--tls-passphrase-file", passphraseFile != nil), ("--tls-authorities", authorities != nil),
             ("--amqps-port", amqpsPort != nil), ("--https-port", httpsPort != nil),
         ]
-        for (name, isGiven) in needCertificate where isGiven && certificate == nil {
+        for (name, isGiven) in optionsNeedingCertificate where isGiven && certificate == nil {
             throw ValidationError("\(name) requires --tls-certificate and --tls-key")
         }
-        for (name, isGiven) in [("--tls-require-certificate", requiresCertificate), ("--tls-login", login != nil)]
-        where isGiven && authorities == nil {
+        let optionsNeedingAuthorities = [
+            ("--tls-require-certificate", requiresCertificate), ("--tls-login", login != nil),
+        ]
+        for (name, isGiven) in optionsNeedingAuthorities where isGiven && authorities == nil {
             throw ValidationError("\(name) requires --tls-authorities, the CAs that may sign client certificates")
         }
     }
 
-    /// Reads the files; nil without TLS. Failed handshakes go to the log, if there is one.
+    /// Reads the certificate, the key and the authorities; nil if TLS is not enabled. Failed handshakes and an expired
+    /// certificate are reported to the log, if there is one.
     func load(_ log: EventLog?) throws -> ServerTLS? {
         guard let certificate, let key else { return nil }
         let clients = authorities.map {
@@ -77,8 +80,8 @@ struct TLSArguments: ParsableArguments {
         let options = TLSOptions(certificate: certificate, key: key, passphraseFile: passphraseFile, clients: clients)
         let tls: ServerTLS
         do {
-            tls = try ServerTLS(options) {
-                log?.record(.connectionClosed(user: "", address: $0, reason: $1), of: "tls")
+            tls = try ServerTLS(options) { address, reason in
+                log?.record(.connectionClosed(user: "", address: address, reason: reason), of: "tls")
             }
         } catch {
             throw Failure(error.description, .usage)

@@ -31,15 +31,16 @@ struct WarrenCommand: AsyncParsableCommand {
         var command: any ParsableCommand.Type = Self.self
         var path = "warren "
         for word in arguments.drop(while: { $0 == "help" }) {
-
             let children = command.configuration.subcommands
             if children.isEmpty || word.hasPrefix("-") || word == "help" { return }
-            if command == Self.self, BrokerAddress.looksLikeAddress(word) { return }
+            // The first word may also be a broker's address, as in `warren localhost`.
+            let isTopLevel = command == Self.self
+            if isTopLevel, BrokerAddress.looksLikeAddress(word) { return }
             guard let child = children.first(where: { $0.name == word }) else {
-                let validWords = children.map { $0.name } + (command == Self.self ? ["localhost", "help"] : [])
-                let advice =
-                    Spelling.didYouMean(word, among: validWords, prefix: path)
-                    ?? "'\(path)--help' lists them." + (command == Self.self ? " " + EndpointOptions.advice(word) : "")
+                let validWords = children.map { $0.name } + (isTopLevel ? ["localhost", "help"] : [])
+                var generalAdvice = "'\(path)--help' lists them."
+                if isTopLevel { generalAdvice += " " + EndpointOptions.advice(word) }
+                let advice = Spelling.didYouMean(word, among: validWords, prefix: path) ?? generalAdvice
                 throw Failure("there is no subcommand '\(word)'. \(advice)", .usage)
             }
             command = child

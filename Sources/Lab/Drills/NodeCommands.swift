@@ -17,11 +17,17 @@ package struct NodeCommands: NodeControl {
         self.restartCommand = restartCommand
     }
 
-    package func crash(_ node: DrillNode) async throws { try await run(crashCommand, "--crash-command", node) }
+    package func crash(_ node: DrillNode) async throws {
+        try await run(crashCommand, option: "--crash-command", for: node)
+    }
 
-    package func restart(_ node: DrillNode) async throws { try await run(restartCommand, "--restart-command", node) }
+    package func restart(_ node: DrillNode) async throws {
+        try await run(restartCommand, option: "--restart-command", for: node)
+    }
 
-    private func run(_ command: String, _ option: String, _ node: DrillNode) async throws {
+    /// Runs a shell command with the node's name as its last argument. `option` is the command-line option that
+    /// supplied the command, and is used only in the error message.
+    private func run(_ command: String, option: String, for node: DrillNode) async throws {
         do throws(UserCommand.Failure) {
             // The node's name comes from the broker, so pass it as an argument to prevent shell injection. SIGPIPE is
             // ignored, because after ctrl-c nobody may be reading the error output, and a restart must still finish.

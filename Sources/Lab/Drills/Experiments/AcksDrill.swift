@@ -4,23 +4,23 @@ internal import WarrenManagementModel
 
 /// Consumer acknowledgements (RabbitMQ, "Consumer Acknowledgements and Publisher Confirms").
 struct AcksDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     /// The number of messages in the queue.
-    private static let count = 1000
+    private static let messageCount = 1000
     /// The number of messages that a consumer acknowledges before it dies.
-    private static let processed = 100
+    private static let ackedCount = 100
     private static let prefetch = 50
 
     func run() async throws {
         try await bench.check(
             "With automatic acks, a crashed consumer loses every message it held.",
-            did:
-                "Let a consumer receive from \(Self.count.grouped) messages with a prefetch of \(Self.prefetch), and closed "
-                + "its socket before it processed one.", checkAutomaticAcks)
+            did: "Let a consumer receive from \(Self.messageCount.grouped) messages with a prefetch of "
+                + "\(Self.prefetch), and closed its socket before it processed one.", checkAutomaticAcks)
         try await bench.check(
             "With manual acks, every message it held comes back, marked as redelivered.",
-            did: "Did the same with a consumer that had acknowledged \(Self.processed).", checkManualAcks)
+            did: "Did the same with a consumer that had acknowledged \(Self.ackedCount).", checkManualAcks)
         try await bench.check(
             "A consumer that does not acknowledge in time loses its channel, not its messages.",
             did: "Held 10 deliveries without an ack.", checkAckTimeout)
@@ -33,14 +33,14 @@ struct AcksDrill {
     }
 
     private func checkAutomaticAcks() async throws -> Outcome {
-        let queue = try await declareFilledQueue("automatic", with: Self.count)
+        let queue = try await declareFilledQueue("automatic", with: Self.messageCount)
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .automatic)
-        try await consumer.wait(for: "the deliveries") { $0.deliveries.count >= Self.count }
+        try await consumer.wait(for: "the deliveries") { $0.deliveries.count >= Self.messageCount }
         let heldCount = consumer.takeDeliveries().count
         await consumer.crash()
         let returnedCount = try await bench.drain(queue, at: bench.first).count
-        let lostCount = Self.count - returnedCount
+        let lostCount = Self.messageCount - returnedCount
         return Outcome(
             holds: returnedCount == 0,
             "It held \(heldCount.grouped): the prefetch does not apply here. "
@@ -49,22 +49,24 @@ struct AcksDrill {
     }
 
     private func checkManualAcks() async throws -> Outcome {
-        let queue = try await declareFilledQueue("manual", with: Self.count)
-        let held = try await consumeSomeAndCrash(queue)
-        let received = try await redeliveries(of: queue, expected: Self.count - Self.processed)
-        let lostCount = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
+        let queue = try await declareFilledQueue("manual", with: Self.messageCount)
+        let heldNumbers = try await consumeSomeAndCrash(queue)
+        let received = try await remainingDeliveries(of: queue, expected: Self.messageCount - Self.ackedCount)
+        let lostCount = Set(Self.ackedCount..<Self.messageCount).subtracting(received.map(\.number)).count
         let redeliveredNumbers = Set(received.filter(\.isRedelivered).map(\.number))
         return Outcome(
-            holds: lostCount == 0 && redeliveredNumbers == held,
-            "It held \(held.count). The next consumer got \(received.count), \(redeliveredNumbers.count) of them marked; \(lostCount) were lost.",
+            holds: lostCount == 0 && redeliveredNumbers == heldNumbers,
+            "It held \(heldNumbers.count). The next consumer got \(received.count), "
+                + "\(redeliveredNumbers.count) of them marked; \(lostCount) were lost.",
             figures: ["lost": lostCount, "redelivered": redeliveredNumbers.count])
     }
 
-    /// Lets a consumer acknowledge `processed` messages and crash. Returns the numbers of the messages that it held.
+    /// Lets a consumer acknowledge `ackedCount` messages and crash. Returns the numbers of the messages that it held.
     private func consumeSomeAndCrash(_ queue: String) async throws -> Set<Int> {
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .byHand)
-        for _ in 0..<Self.processed / Self.prefetch {
+        // Acknowledge one full prefetch at a time. The next one is then held without an ack.
+        for _ in 0..<Self.ackedCount / Self.prefetch {
             let held = try await consumer.takeDeliveries(atLeast: Self.prefetch, waitingFor: "a full prefetch")
             consumer.acknowledge(through: held[Self.prefetch - 1])
         }
@@ -74,14 +76,17 @@ struct AcksDrill {
         return held
     }
 
-    /// Returns the deliveries that a new consumer receives from the queue.
-    private func redeliveries(of queue: String, expected: Int) async throws -> [DrillClient.Delivery] {
+    /// Waits until the queue has `expected` ready messages, and returns what a new consumer then receives. If that
+    /// number is never reached, it returns the messages that are there.
+    private func remainingDeliveries(of queue: String, expected: Int) async throws -> [DrillClient.Delivery] {
         let count = try await bench.count(queue, at: bench.first, becoming: expected) ?? 0
         let nextConsumer = try await bench.connect(to: bench.first)
         try await nextConsumer.consume(queue, acks: .automatic)
         return try await nextConsumer.takeDeliveries(atLeast: count, waitingFor: "the messages of the queue")
     }
 
+    /// Holds deliveries without an ack until the broker closes the channel, and checks that it does so no earlier than
+    /// the timeout and that all of them are redelivered.
     private func checkAckTimeout() async throws -> Outcome {
         guard let limit = bench.target.ackTimeout else {
             throw DrillError.skipped(
@@ -94,10 +99,11 @@ struct AcksDrill {
         try await consumer.wait(for: "the channel to close") { $0.end != nil }
         let waited = ContinuousClock.now - begin
         guard case .refused(let code, _)? = consumer.end else { throw consumer.end ?? .disconnected }
-        let redeliveredCount = try await redeliveries(of: queue, expected: 10).count(where: \.isRedelivered)
+        let redeliveredCount = try await remainingDeliveries(of: queue, expected: 10).count(where: \.isRedelivered)
         return Outcome(
             holds: code == ReplyCode.preconditionFailed.rawValue && waited >= limit && redeliveredCount == 10,
-            "With a limit of \(limit.words) the broker closed the channel after \(waited.words) (\(code)); \(redeliveredCount) came "
-                + "back, marked.", figures: ["waited_ms": waited.milliseconds.whole, "redelivered": redeliveredCount])
+            "With a limit of \(limit.words) the broker closed the channel after \(waited.words) (\(code)); "
+                + "\(redeliveredCount) came back, marked.",
+            figures: ["waited_ms": waited.milliseconds.whole, "redelivered": redeliveredCount])
     }
 }

@@ -5,9 +5,10 @@ internal import WarrenManagementModel
 
 /// Classic queues in a cluster (RabbitMQ, "Clustering Guide").
 struct ClusterDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
-    private static let count = 100
+    private static let messageCount = 100
 
     func run() async throws {
         try await bench.check(
@@ -16,9 +17,8 @@ struct ClusterDrill {
             needs: [.nodes(2)], checkQueuesAreKnown)
         try await bench.check(
             "A classic queue's messages are only on its home node: they are unavailable until that node is back.",
-            did:
-                "Had \(Self.count) messages confirmed, \(bench.crashVerb) the queue's node, published through another one, "
-                + "and started it again.",
+            did: "Had \(Self.messageCount) messages confirmed, \(bench.crashVerb) the queue's node, published through "
+                + "another one, and started it again.",
             needs: [.nodes(3), .crashes], isMain: true, checkLossOfHomeNode)
     }
 
@@ -29,20 +29,21 @@ struct ClusterDrill {
         for node in nodes {
             let queue = try await bench.declareQueue("on-\(node.index + 1)", on: node)
             let next = nodes[(node.index + 1) % nodes.count]
-            try await bench.publisher(at: next).publishAndWait(0..<Self.count, to: .queue(queue))
+            try await bench.publisher(at: next).publishAndWait(0..<Self.messageCount, to: .queue(queue))
             var counts: [Int?] = []
             for other in nodes { counts.append(try await bench.count(queue, at: other)) }
-            completeAnswers += counts.count { $0 == Self.count }
+            completeAnswers += counts.count { $0 == Self.messageCount }
             table.rows.append([node.name] + counts.map { $0?.grouped ?? "404" })
         }
         return Outcome(
             holds: completeAnswers == nodes.count * nodes.count,
-            "\(completeAnswers) of \(nodes.count * nodes.count) answers had all \(Self.count) messages.", table: table)
+            "\(completeAnswers) of \(nodes.count * nodes.count) answers had all \(Self.messageCount) messages.",
+            table: table)
     }
 
-    /// Asks a node whether a queue exists. RabbitMQ 3.10 and Warren answer 404 at once if the queue's node is down.
-    /// RabbitMQ 4.3 waits for the node first.
-    private func answer(about queue: String, at node: DrillNode) async throws -> (isThere: Bool, words: String) {
+    /// Asks a node whether a queue exists, and describes its reaction in a clause for the report. RabbitMQ 3.10 and
+    /// Warren answer 404 at once if the queue's node is down. RabbitMQ 4.3 waits for the node first.
+    private func answer(about queue: String, at node: DrillNode) async throws -> (isThere: Bool, clause: String) {
         let client = try await bench.connect(to: node)
         let limit = Duration.seconds(5)
         do {
@@ -55,30 +56,34 @@ struct ClusterDrill {
         }
     }
 
+    /// Fills a classic queue, crashes its node, and publishes through another node with and without `mandatory`. The
+    /// claim holds if the queue is unavailable meanwhile, all earlier messages return with the node, and no confirmed
+    /// mandatory message is lost.
     private func checkLossOfHomeNode() async throws -> Outcome {
         let queue = try await bench.declareQueue("home", on: bench.last)
         let home = try await bench.home(of: queue, declaredOn: bench.last)
         let exchange = try await bench.declareExchange("home", to: [queue])
-        try await bench.publisher(at: home).fill(0..<Self.count, to: .init(exchange: exchange))
+        try await bench.publisher(at: home).fill(0..<Self.messageCount, to: .init(exchange: exchange))
         try await bench.crash(home)
-        let other = bench.running[0]
-        let answerWhileDown = try await answer(about: queue, at: other)
-        let client = try await bench.publisher(at: other)
+        let survivor = bench.running[0]
+        let answerWhileDown = try await answer(about: queue, at: survivor)
+        let client = try await bench.publisher(at: survivor)
         let mandatoryAnswers = try await client.publishAndWait(100..<110, to: .init(exchange: exchange))
         let plainAnswers = try await client.publishAndWait(110..<120, to: .init(exchange: exchange, isMandatory: false))
         try await bench.restartAll()
-        let recoveredNumbers = Set(try await bench.drain(queue, at: other))
+        let recoveredNumbers = Set(try await bench.drain(queue, at: survivor))
         func confirmedButLost(_ answers: [DrillClient.Answer]) -> Int {
             answers.count { $0.kind == .confirmed && !recoveredNumbers.contains($0.number) }
         }
         func row(_ name: String, _ answers: [DrillClient.Answer]) -> [String] {
             [name] + [answers.confirmed, answers.refused, answers.returned, confirmedButLost(answers)].map(\.grouped)
         }
-        let recoveredCount = recoveredNumbers.count { $0 < Self.count }
+        let recoveredCount = recoveredNumbers.count { $0 < Self.messageCount }
         return Outcome(
-            holds: !answerWhileDown.isThere && recoveredCount == Self.count && confirmedButLost(mandatoryAnswers) == 0,
-            "Meanwhile \(other.name) \(answerWhileDown.words). After the restart \(recoveredCount) "
-                + "of \(Self.count) were back."
+            holds: !answerWhileDown.isThere && recoveredCount == Self.messageCount
+                && confirmedButLost(mandatoryAnswers) == 0,
+            "Meanwhile \(survivor.name) \(answerWhileDown.clause). After the restart \(recoveredCount) "
+                + "of \(Self.messageCount) were back."
                 + (confirmedButLost(plainAnswers) > 0 ? " Publishes without mandatory were confirmed and lost." : ""),
             figures: [
                 "back": recoveredCount,

@@ -4,13 +4,14 @@ internal import WarrenManagementModel
 
 /// Publisher confirms (RabbitMQ, "Consumer Acknowledgements and Publisher Confirms").
 struct ConfirmsDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     func run() async throws {
         try await bench.check(
             "A message is confirmed only when all its queues have it.",
-            did:
-                "Published 100 transient and 100 persistent messages one by one to two queues, and counted after each confirm.",
+            did: "Published 100 transient and 100 persistent messages one by one to two queues, and counted after "
+                + "each confirm.",
             checkConfirmFollowsEnqueue)
         try await bench.check(
             "A persistent message is confirmed only when it is written.",
@@ -34,6 +35,7 @@ struct ConfirmsDrill {
     private func checkConfirmFollowsEnqueue() async throws -> Outcome {
         let perKind = 100
         let (earlyConfirms, waits) = try await publishOneByOne(countPerKind: perKind)
+        // The transient messages were published first.
         let transientMedian = waits[..<perKind].sorted()[perKind / 2]
         let persistentMedian = waits[perKind...].sorted()[perKind / 2]
         var outcome = Outcome(
@@ -67,6 +69,8 @@ struct ConfirmsDrill {
         return (earlyConfirms, waits)
     }
 
+    /// Crashes a queue's node while a publisher is getting confirms, and checks that every confirmed message is still
+    /// there after the restart.
     private func checkConfirmFollowsWrite() async throws -> Outcome {
         let queue = try await bench.declareQueue("stored", on: bench.last)
         let home = try await bench.home(of: queue, declaredOn: bench.last)
@@ -106,10 +110,12 @@ struct ConfirmsDrill {
         let mandatoryAnswers = try await client.publishAndWait(10..<20, to: .init(exchange: exchange))
         return Outcome(
             holds: plainAnswers.confirmed == 10 && mandatoryAnswers.returned == 10,
-            "Without mandatory \(plainAnswers.confirmed) were confirmed and silently dropped. With it \(mandatoryAnswers.returned) "
-                + "came back before their confirm.")
+            "Without mandatory \(plainAnswers.confirmed) were confirmed and silently dropped. "
+                + "With it \(mandatoryAnswers.returned) came back before their confirm.")
     }
 
+    /// Crashes a publisher five times. It resends its unconfirmed messages each time, so every message must arrive at
+    /// least once.
     private func checkResending() async throws -> Outcome {
         let traffic = Traffic(bench, queue: try await bench.declareQueue("resent", on: bench.first))
         try await traffic.run(publishers: [bench.first]) {
@@ -129,19 +135,19 @@ struct ConfirmsDrill {
     }
 
     private func measureRates() async throws -> Outcome {
-        let ways: [(title: String, key: String, rate: Double)] = [
+        let strategies: [(title: String, key: String, rate: Double)] = [
             ("one by one", "single", try await bench.rate(confirmingBatchesOf: 1)),
             ("batches of 100", "batches", try await bench.rate(confirmingBatchesOf: 100)),
             ("asynchronously", "asynchronous", try await bench.asynchronousRate()),
         ]
-        let singleRate = ways[0].rate
-        let asynchronousRate = ways[2].rate
+        let singleRate = strategies[0].rate
+        let asynchronousRate = strategies[2].rate
         return Outcome(
             measured: "Asynchronous confirms are \((asynchronousRate / singleRate).roundedText) times as fast.",
-            figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($0.key)_per_second", $0.rate.whole) }),
+            figures: Dictionary(uniqueKeysWithValues: strategies.map { ("\($0.key)_per_second", $0.rate.whole) }),
             table: DrillReport.Table(
                 ["confirms", "messages/s", "faster by"],
-                rows: ways.map { [$0.title, $0.rate.whole.grouped, "\(($0.rate / singleRate).roundedText)×"] },
-                bars: ways.map(\.rate)))
+                rows: strategies.map { [$0.title, $0.rate.whole.grouped, "\(($0.rate / singleRate).roundedText)×"] },
+                bars: strategies.map(\.rate)))
     }
 }

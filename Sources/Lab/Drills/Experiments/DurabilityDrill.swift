@@ -5,20 +5,22 @@ internal import WarrenManagementModel
 
 /// What survives a restart (RabbitMQ, "Queues": durability), and what a durable queue drops even without a restart.
 struct DurabilityDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     /// The number of messages in each case.
-    private static let count = 10
+    private static let messagesPerCase = 10
 
     func run() async throws {
         try await bench.check(
             "A message survives a restart if it is persistent and its queue is durable.",
-            did:
-                "Had \(Self.count) messages confirmed in each of 8 cases, \(bench.crashVerb) each given node, and started them again.",
+            did: "Had \(Self.messagesPerCase) messages confirmed in each of 8 cases, \(bench.crashVerb) each given "
+                + "node, and started them again.",
             needs: [.crashes], isMain: true, checkRestart)
         try await bench.check(
             "A durable queue drops confirmed messages by its own rules, unless a dead-letter queue takes them.",
-            did: "Had \(Self.count) persistent messages confirmed in durable queues with different settings.",
+            did: "Had \(Self.messagesPerCase) persistent messages confirmed in durable queues with different "
+                + "settings.",
             checkQueueRules)
     }
 
@@ -28,7 +30,8 @@ struct DurabilityDrill {
         let isExchangeDurable: Bool
         let isQueueDurable: Bool
         let isPersistent: Bool
-        /// Nil if the broker refuses transient queues, as RabbitMQ 4.3 may.
+        /// The exchange and the queue that were declared; nil if the broker refuses transient queues, as RabbitMQ 4.3
+        /// may.
         var names: (exchange: String, queue: String)?
 
         /// The table cells that describe the exchange, the queue and the messages.
@@ -40,8 +43,8 @@ struct DurabilityDrill {
         }
     }
 
-    /// Sets up one of the eight cases. The three bits of `number` make the exchange, the queue and the messages
-    /// transient.
+    /// Declares the exchange and the queue of one of the eight cases, and fills the queue. From the highest to the
+    /// lowest, the three bits of `number` make the exchange, the queue and the messages transient.
     private func prepare(_ number: Int) async throws -> Case {
         var testCase = Case(
             isExchangeDurable: number & 4 == 0, isQueueDurable: number & 2 == 0, isPersistent: number & 1 == 0)
@@ -56,7 +59,7 @@ struct DurabilityDrill {
         let exchange = try await bench.declareExchange(
             "case-\(number)", to: [queue], isDurable: testCase.isExchangeDurable)
         try await bench.publisher(at: bench.first)
-            .fill(0..<Self.count, to: .init(exchange: exchange, isPersistent: testCase.isPersistent))
+            .fill(0..<Self.messagesPerCase, to: .init(exchange: exchange, isPersistent: testCase.isPersistent))
         testCase.names = (exchange, queue)
         return testCase
     }
@@ -75,12 +78,13 @@ struct DurabilityDrill {
             transientKept += survival.transientKept
             table.rows.append(testCase.cells + [survival.text])
         }
+        let durableText =
+            lostItems == 0
+            ? "Everything durable came back." : "\(lostItems.counting("durable item")) did not come back."
+        let transientText =
+            transientKept == 0 ? " Nothing transient did." : " So did some transient items; do not rely on that."
         return Outcome(
-            holds: lostItems == 0,
-            (lostItems == 0
-                ? "Everything durable came back." : "\(lostItems.counting("durable item")) did not come back.")
-                + (transientKept == 0
-                    ? " Nothing transient did." : " So did some transient items; do not rely on that."),
+            holds: lostItems == 0, durableText + transientText,
             figures: ["lost": lostItems, "transient_kept": transientKept], table: table)
     }
 
@@ -88,7 +92,8 @@ struct DurabilityDrill {
     /// kept, and a list of the survivors for the report.
     private func survival(of testCase: Case) async throws -> (lostItems: Int, transientKept: Int, text: String) {
         guard let names = testCase.names else { return (0, 0, "refused: no transient queues") }
-        let (hasExchange, count, isBound) = try await inspect(names.exchange, names.queue, testCase.isQueueDurable)
+        let (hasExchange, count, isBound) = try await inspect(
+            exchange: names.exchange, queue: names.queue, isQueueDurable: testCase.isQueueDurable)
         let messageCount = count ?? 0
         let isBindingDurable = testCase.isExchangeDurable && testCase.isQueueDurable
         let areMessagesDurable = testCase.isQueueDurable && testCase.isPersistent
@@ -98,7 +103,7 @@ struct DurabilityDrill {
             ("binding", isBindingDurable, isBound),
             (messageCount.counting("message"), areMessagesDurable, messageCount > 0),
         ]
-        let isMissingSomeMessages = areMessagesDurable && messageCount > 0 && messageCount != Self.count
+        let isMissingSomeMessages = areMessagesDurable && messageCount > 0 && messageCount != Self.messagesPerCase
         var lostItems = items.count { $0.isDurable && !$0.survived }
         if isMissingSomeMessages { lostItems += 1 }
         let transientKept = items.count { !$0.isDurable && $0.survived }
@@ -106,16 +111,18 @@ struct DurabilityDrill {
         return (lostItems, transientKept, survivors.isEmpty ? "nothing" : survivors.joined(separator: ", "))
     }
 
-    /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.
-    private func inspect(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (
+    /// Finds out whether the exchange exists, how many messages the queue has (nil if it is gone), and whether the two
+    /// are still bound. The binding is tested by publishing a message.
+    private func inspect(exchange: String, queue: String, isQueueDurable: Bool) async throws -> (
         hasExchange: Bool, count: Int?, isBound: Bool
     ) {
         var count = try await bench.count(queue, at: bench.first)
-        if count == nil, isDurable {
+        if count == nil, isQueueDurable {
             // A node accepts clients before all its queues have started. If this one never does, it counts as lost.
             count = try? await bench.wait(for: "a queue", within: .seconds(10)) {
                 try await bench.count(queue, at: bench.first)
             }
+            // `try?` has also swallowed any cancellation.
             try Task.checkCancellation()
         }
         let client = try await bench.publisher(at: bench.first)
@@ -136,15 +143,17 @@ struct DurabilityDrill {
         let cases = ruleCases(unboundExchange: unboundExchange, boundExchange: boundExchange)
         var table = DrillReport.Table(["queue", "kept", "dead letters", "lost"])
         var failedCases: [String] = []
-        let autoDeleteCase = 2
         for (number, testCase) in cases.enumerated() {
             let keptCount = try await keptMessages(
-                "rule-\(number)", testCase.arguments, isAutoDelete: number == autoDeleteCase, expected: testCase.kept)
-            let deadLetterCount = try await bench.count(deadLetterQueue, at: bench.first, becoming: testCase.dead) ?? 0
-            if keptCount != testCase.kept || deadLetterCount != testCase.dead { failedCases.append(testCase.words) }
+                "rule-\(number)", testCase.arguments, isAutoDelete: testCase.isAutoDelete, expected: testCase.kept)
+            let deadLetterCount =
+                try await bench.count(deadLetterQueue, at: bench.first, becoming: testCase.deadLetters) ?? 0
+            if keptCount != testCase.kept || deadLetterCount != testCase.deadLetters {
+                failedCases.append(testCase.title)
+            }
             table.rows.append([
-                testCase.words, "\(keptCount ?? 0)", "\(deadLetterCount)",
-                "\(Self.count - (keptCount ?? 0) - deadLetterCount)",
+                testCase.title, "\(keptCount ?? 0)", "\(deadLetterCount)",
+                "\(Self.messagesPerCase - (keptCount ?? 0) - deadLetterCount)",
             ])
         }
         return Outcome(
@@ -154,34 +163,49 @@ struct DurabilityDrill {
                 : "These did not do what their settings say: \(failedCases.joined(separator: "; ")).", table: table)
     }
 
-    /// The queue settings to test. `kept` is the number of messages that RabbitMQ's guides say stay in the queue, or
-    /// nil if the queue is deleted. `dead` is the number in the dead-letter queue.
-    private func ruleCases(unboundExchange: String, boundExchange: String) -> [(
-        words: String, arguments: FieldTable, kept: Int?, dead: Int
-    )] {
+    /// A queue's settings, and what RabbitMQ's guides say they do to its messages.
+    private struct RuleCase {
+        let title: String
+        var arguments: FieldTable = [:]
+        var isAutoDelete = false
+        /// The number of messages that stay in the queue; nil if the queue is deleted.
+        let kept: Int?
+        /// The number of messages that reach the dead-letter queue.
+        var deadLetters = 0
+    }
+
+    /// The queue settings to test. Only `boundExchange` routes to the dead-letter queue.
+    private func ruleCases(unboundExchange: String, boundExchange: String) -> [RuleCase] {
         func expiring(to exchange: String) -> FieldTable {
             ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
         }
         return [
-            ("no limit", [:], Self.count, 0),
-            ("max-length 4", ["x-max-length": .int32(4)], 4, 0),
-            ("auto-delete, its consumer leaves", [:], nil, 0),
-            ("expires after 2 s", ["x-expires": .int32(2000)], nil, 0),
-            ("TTL 0.1 s", ["x-message-ttl": .int32(100)], 0, 0),
-            ("TTL, dead-letter exchange is missing", expiring(to: bench.prefix + "missing"), 0, 0),
-            ("TTL, dead-letter exchange is unbound", expiring(to: unboundExchange), 0, 0),
-            ("TTL, dead-letters to itself", expiring(to: ""), 0, 0),
-            ("TTL, dead-letter queue", expiring(to: boundExchange), 0, Self.count),
+            RuleCase(title: "no limit", kept: Self.messagesPerCase),
+            RuleCase(title: "max-length 4", arguments: ["x-max-length": .int32(4)], kept: 4),
+            RuleCase(title: "auto-delete, its consumer leaves", isAutoDelete: true, kept: nil),
+            RuleCase(title: "expires after 2 s", arguments: ["x-expires": .int32(2000)], kept: nil),
+            RuleCase(title: "TTL 0.1 s", arguments: ["x-message-ttl": .int32(100)], kept: 0),
+            RuleCase(
+                title: "TTL, dead-letter exchange is missing", arguments: expiring(to: bench.prefix + "missing"),
+                kept: 0),
+            RuleCase(title: "TTL, dead-letter exchange is unbound", arguments: expiring(to: unboundExchange), kept: 0),
+            RuleCase(title: "TTL, dead-letters to itself", arguments: expiring(to: ""), kept: 0),
+            RuleCase(
+                title: "TTL, dead-letter queue", arguments: expiring(to: boundExchange), kept: 0,
+                deadLetters: Self.messagesPerCase),
         ]
     }
 
+    /// Declares and fills a queue, and waits for its settings to leave `expected` messages in it. Returns the number
+    /// that is actually left; nil if the queue was deleted.
     private func keptMessages(_ name: String, _ arguments: FieldTable, isAutoDelete: Bool, expected: Int?) async throws
         -> Int?
     {
         let client = try await bench.publisher(at: bench.first)
         let queue = try await bench.declareQueue(
             name, on: bench.first, FieldTable.classic.with(arguments), isAutoDelete: isAutoDelete)
-        try await client.fill(0..<Self.count, to: .queue(queue))
+        try await client.fill(0..<Self.messagesPerCase, to: .queue(queue))
+        // An auto-delete queue is deleted only after it has had a consumer.
         if isAutoDelete { try await client.consume(queue, prefetch: 1, acks: .byHand) }
         await client.close()
         // Counting the messages is a use of the queue, which would keep it from expiring.

@@ -4,6 +4,7 @@ internal import WarrenManagementModel
 
 /// Tests confirms, a quorum queue, manual acks and a prefetch together, while nodes and clients crash at random.
 struct EndToEndDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     func run() async throws {
@@ -18,6 +19,8 @@ struct EndToEndDrill {
             "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], checkRandomCrashes)
     }
 
+    /// Runs publishers and consumers against a quorum queue while crashing them, and nodes if possible. The claim holds
+    /// if every confirmed message is delivered.
     private func checkRandomCrashes() async throws -> Outcome {
         let nodes = bench.nodes
         // A consumer that crashes again and again must not use up RabbitMQ 4's delivery limit of 20.
@@ -25,17 +28,19 @@ struct EndToEndDrill {
         let queue = try await bench.declareQueue("orders", on: bench.last, arguments)
         let traffic = Traffic(bench, queue: queue, exchange: try await bench.declareExchange("orders", to: [queue]))
         try await bench.pauseBeforeCrashes()
+        let canCrashNodes = bench.target.control != nil
         var crashes = Crashes()
         try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
             let end = ContinuousClock.now + bench.options.duration
             // The crashes come in rounds, so that even a short run has one of each kind.
             repeat {
-                for victim in Victim.allCases where victim != .node || bench.target.control != nil {
+                for victim in Victim.allCases where victim != .node || canCrashNodes {
                     try await pauseAtRandom()
                     try await crash(victim, in: traffic, counting: &crashes)
+                    let remainingTime = max(.zero, end - .now)
                     bench.reportProgress(
-                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(crashes.summary) \(traffic.ledger.confirmed.grouped) confirmed."
-                    )
+                        "\(remainingTime.words) left, seed \(bench.options.seed). \(crashes.summary) "
+                            + "\(traffic.ledger.confirmed.grouped) confirmed.")
                 }
             } while .now < end
         }
@@ -48,15 +53,17 @@ struct EndToEndDrill {
             ("lost", ledger.missing),
             ("delivered twice", ledger.duplicated),
         ]
-        var figures = Dictionary(uniqueKeysWithValues: counts.map { ($0.replacing(" ", with: "_"), $1) })
+        var figures = Dictionary(
+            uniqueKeysWithValues: counts.map { name, count in (name.replacing(" ", with: "_"), count) })
         figures["node_crashes"] = crashes.nodes
         figures["client_crashes"] = crashes.publishers + crashes.consumers
         return Outcome(
             holds: ledger.missing == 0,
-            "\(crashes.summary) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
+            "\(crashes.summary) \(ledger.missing.grouped) lost; the longest time without a confirm was "
+                + "\(ledger.longestPause.words).",
             figures: figures,
             table: DrillReport.Table(
-                ["messages", "count"], rows: counts.map { [$0, $1.grouped] },
+                ["messages", "count"], rows: counts.map { name, count in [name, count.grouped] },
                 bars: counts.map { _, count in Double(count) }))
     }
 
@@ -70,6 +77,7 @@ struct EndToEndDrill {
             crashes.consumers += 1
         case .node:
             try await crashNodes(counting: &crashes.nodes)
+            // Let the queue recover before the next crash.
             try await traffic.waitForConfirms(100)
         }
     }

@@ -2,19 +2,20 @@ internal import WarrenManagementModel
 
 /// Tests which messages a mirrored classic queue loses when its leader crashes (RabbitMQ 3, "Classic Queue Mirroring").
 struct MirroredDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     /// The number of messages published before the mirrors are added.
-    private static let older = 1000
+    private static let olderCount = 1000
     /// The number of messages published after the mirrors are added.
-    private static let newer = 500
+    private static let newerCount = 500
     private static let needs: [DrillRun.Precondition] = [.management, .nodes(3), .crashes]
 
     func run() async throws {
         try await bench.check(
             "A mirror in sync loses nothing.",
-            did: "Mirrored a queue with \(Self.older.grouped) messages, waited until the mirrors had them, added "
-                + "\(Self.newer), and \(bench.crashVerb) the leader.", needs: Self.needs
+            did: "Mirrored a queue with \(Self.olderCount.grouped) messages, waited until the mirrors had them, "
+                + "added \(Self.newerCount), and \(bench.crashVerb) the leader.", needs: Self.needs
         ) {
             let (olderLost, newerLost) = try await failOver("synced", ["ha-sync-mode": "automatic"])
             return Outcome(
@@ -29,32 +30,32 @@ struct MirroredDrill {
             let (olderLost, newerLost) = try await failOver(
                 "unsynced", ["ha-sync-mode": "manual", "ha-promote-on-failure": "always"])
             return Outcome(
-                holds: olderLost == Self.older && newerLost == 0, describeLosses(olderLost, newerLost),
+                holds: olderLost == Self.olderCount && newerLost == 0, describeLosses(olderLost, newerLost),
                 figures: ["lost": olderLost + newerLost])
         }
     }
 
     private func describeLosses(_ olderLost: Int, _ newerLost: Int) -> String {
-        "The new leader was missing \(olderLost.grouped) of the \(Self.older.grouped) older messages, and \(newerLost) of the "
-            + "\(Self.newer) newer ones. All had been confirmed."
+        "The new leader was missing \(olderLost.grouped) of the \(Self.olderCount.grouped) older messages, "
+            + "and \(newerLost) of the \(Self.newerCount) newer ones. All had been confirmed."
     }
 
-    /// Mirrors a queue with the policy `settings` and crashes its leader. Returns how many of the older and of the
-    /// newer messages were lost.
+    /// Fills a queue with the older messages, mirrors it with the policy `settings`, adds the newer messages, and
+    /// crashes its leader. Returns how many of the older and of the newer messages were lost.
     private func failOver(_ name: String, _ settings: [String: JSONValue]) async throws -> (older: Int, newer: Int) {
         try await requireMirroring()
         let queue = try await bench.declareQueue(name, on: bench.last)
         let leader = try await bench.home(of: queue, declaredOn: bench.last)
         let client = try await bench.publisher(at: leader)
-        try await client.fill(0..<Self.older, to: .queue(queue))
+        try await client.fill(0..<Self.olderCount, to: .queue(queue))
         try await addMirrors(to: queue, settings)
-        try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
+        try await client.fill(Self.olderCount..<Self.olderCount + Self.newerCount, to: .queue(queue))
         try await bench.crash(leader)
         let survivingNumbers = Set(try await bench.drain(queue, at: bench.running[0]))
         try await bench.restartAll()
-        let olderFound = survivingNumbers.count { $0 < Self.older }
+        let olderFound = survivingNumbers.count { $0 < Self.olderCount }
         let newerFound = survivingNumbers.count - olderFound
-        return (Self.older - olderFound, Self.newer - newerFound)
+        return (Self.olderCount - olderFound, Self.newerCount - newerFound)
     }
 
     /// Mirrors a queue to all nodes and waits for the mirrors. With automatic sync, it waits until they are in sync.
@@ -65,6 +66,7 @@ struct MirroredDrill {
             let info = try await bench.describe(queue)
             let readyMirrors = settings["ha-sync-mode"] == "automatic" ? info?.synchronisedMirrors : info?.mirrors
             let readyCount = readyMirrors?.count ?? 0
+            // Nil makes `wait` poll again.
             return readyCount >= mirrorCount ? true : nil
         }
     }

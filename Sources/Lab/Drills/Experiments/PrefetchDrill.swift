@@ -4,10 +4,11 @@ internal import WarrenManagementModel
 
 /// Tests the prefetch limit, `basic.qos`, and measures its effect on rate and memory (RabbitMQ, "Consumer Prefetch").
 struct PrefetchDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
     /// The prefetch values whose rates are measured; 0 means no limit.
-    private static let sizes = [1, 10, 100, 1000, 0]
+    private static let prefetchValues = [1, 10, 100, 1000, 0]
     /// A prefetch is large enough if it reaches this fraction of the best measured rate.
     private static let goodEnoughShare = 0.95
 
@@ -30,21 +31,23 @@ struct PrefetchDrill {
         try await bench.publisher(at: bench.first).fill(0..<100, to: .queue(queue))
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
-        let firstDeliveries = try await held(by: consumer, of: queue, atLeast: 10)
+        let firstDeliveries = try await newDeliveries(to: consumer, from: queue, atLeast: 10)
         consumer.acknowledge(through: firstDeliveries[2])
-        let laterDeliveries = try await held(by: consumer, of: queue, atLeast: 3)
+        let laterDeliveries = try await newDeliveries(to: consumer, from: queue, atLeast: 3)
+        // Of the 100 messages, 10 + 3 should have been delivered, which leaves 87.
         let readyCount = try await consumer.count(queue)
         return Outcome(
             holds: firstDeliveries.count == 10 && laterDeliveries.count == 3 && readyCount == 87,
-            "It got \(firstDeliveries.count), and after the acks \(laterDeliveries.count) more; \(readyCount) stayed in the queue."
+            "It got \(firstDeliveries.count), and after the acks \(laterDeliveries.count) more; "
+                + "\(readyCount) stayed in the queue."
         )
     }
 
     /// Waits for at least `count` new deliveries, and returns all that the broker has sent. A passive `queue.declare`
     /// makes sure that none is still in transit, because the broker's reply arrives after the deliveries sent before
     /// it.
-    private func held(by consumer: DrillClient, of queue: String, atLeast count: Int) async throws -> [DrillClient
-        .Delivery]
+    private func newDeliveries(to consumer: DrillClient, from queue: String, atLeast count: Int) async throws
+        -> [DrillClient.Delivery]
     {
         let awaitedDeliveries = try await consumer.takeDeliveries(atLeast: count, waitingFor: "\(count) deliveries")
         _ = try await consumer.count(queue)
@@ -55,9 +58,11 @@ struct PrefetchDrill {
         let rates = try await medianRates()
         let bestRate = rates.max() ?? 0
         let firstGoodIndex = rates.firstIndex { $0 >= bestRate * Self.goodEnoughShare } ?? 0
-        let smallestGoodPrefetch = Self.sizes[firstGoodIndex]
+        let smallestGoodPrefetch = Self.prefetchValues[firstGoodIndex]
         var figures = Dictionary(
-            uniqueKeysWithValues: zip(Self.sizes, rates).map { ("prefetch_\($0)_per_second", $1.whole) })
+            uniqueKeysWithValues: zip(Self.prefetchValues, rates).map { prefetch, rate in
+                ("prefetch_\(prefetch)_per_second", rate.whole)
+            })
         figures["smallest_good_prefetch"] = smallestGoodPrefetch
         return Outcome(
             measured: smallestGoodPrefetch == 0
@@ -66,22 +71,22 @@ struct PrefetchDrill {
             figures: figures,
             table: DrillReport.Table(
                 ["prefetch", "messages/s", "of the best"],
-                rows: zip(Self.sizes, rates).map {
-                    [Self.words($0), $1.whole.grouped, "\(($1 / bestRate * 100).whole) %"]
+                rows: zip(Self.prefetchValues, rates).map { prefetch, rate in
+                    [Self.label(of: prefetch), rate.whole.grouped, "\((rate / bestRate * 100).whole) %"]
                 }, bars: rates))
     }
 
-    /// Measures the delivery rate with each of `sizes` three times, and returns the median for each.
+    /// Measures the delivery rate with each of `prefetchValues` three times, and returns the median for each.
     private func medianRates() async throws -> [Double] {
         let queue = try await bench.declareQueue("curve", on: bench.first)
         let publisher = try await bench.publisher(at: bench.first)
         // The backlog is 40,000 messages for each second of measuring time.
         let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
-        var samples = Self.sizes.map { _ in [Double]() }
+        var samples = Self.prefetchValues.map { _ in [Double]() }
         // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
         for round in 1...3 {
-            for (index, size) in Self.sizes.enumerated() {
-                bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
+            for (index, size) in Self.prefetchValues.enumerated() {
+                bench.reportProgress("Round \(round) of 3, prefetch \(Self.label(of: size)).")
                 let missingCount = max(0, backlog - (try await publisher.count(queue)))
                 try await publisher.fill(0..<missingCount, to: .init(key: queue, isPersistent: false))
                 samples[index].append(try await rate(of: queue, backlog: backlog, prefetch: size))
@@ -90,7 +95,8 @@ struct PrefetchDrill {
         return samples.map { $0.sorted()[1] }
     }
 
-    /// Measures deliveries per second until the backlog is consumed or the time is up.
+    /// Measures deliveries per second with one prefetch value, until the backlog is consumed or half of the drill's
+    /// measuring time has passed.
     private func rate(of queue: String, backlog: Int, prefetch: Int) async throws -> Double {
         try await bench.withConnection(to: bench.first) { consumer in
             let begin = ContinuousClock.now
@@ -106,6 +112,8 @@ struct PrefetchDrill {
         }
     }
 
+    /// Compares how much of a backlog is sent to a consumer that never acknowledges, with a prefetch of 100 and without
+    /// a limit.
     private func checkConsumerMemory() async throws -> Outcome {
         let count = 10_000
         let bytes = 1000
@@ -118,7 +126,7 @@ struct PrefetchDrill {
             let consumer = try await bench.connect(to: bench.first)
             try await consumer.consume(queue, prefetch: prefetch, acks: .byHand)
             let expectedCount = prefetch == 0 ? count : prefetch
-            heldCounts.append(try await held(by: consumer, of: queue, atLeast: expectedCount).count)
+            heldCounts.append(try await newDeliveries(to: consumer, from: queue, atLeast: expectedCount).count)
         }
         let megabytes = heldCounts.map { (Double($0 * bytes) / 1e6).roundedText }
         return Outcome(
@@ -127,9 +135,11 @@ struct PrefetchDrill {
             figures: ["bytes_with_prefetch": heldCounts[0] * bytes, "bytes_without_prefetch": heldCounts[1] * bytes],
             table: DrillReport.Table(
                 ["prefetch", "held", "bodies, MB"],
-                rows: prefetches.indices.map { [Self.words(prefetches[$0]), heldCounts[$0].grouped, megabytes[$0]] },
+                rows: prefetches.indices.map {
+                    [Self.label(of: prefetches[$0]), heldCounts[$0].grouped, megabytes[$0]]
+                },
                 bars: heldCounts.map(Double.init)))
     }
 
-    private static func words(_ prefetch: Int) -> String { prefetch == 0 ? "unlimited" : prefetch.grouped }
+    private static func label(of prefetch: Int) -> String { prefetch == 0 ? "unlimited" : prefetch.grouped }
 }

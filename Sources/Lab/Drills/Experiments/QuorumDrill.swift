@@ -5,9 +5,10 @@ internal import WarrenManagementModel
 
 /// Tests how a quorum queue handles crashed members and poison messages (RabbitMQ, "Quorum Queues").
 struct QuorumDrill {
+    /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
-    private static let count = 500
+    private static let messageCount = 500
     /// How long the drill waits for confirms from a queue that has lost its majority.
     private static let observationTime = Duration.seconds(5)
     private static let needs: [DrillRun.Precondition] = [.nodes(3), .crashes]
@@ -23,9 +24,8 @@ struct QuorumDrill {
             needs: Self.needs, checkMinorityDown)
         try await bench.check(
             "With a majority down it stops: it confirms nothing, and loses nothing.",
-            did:
-                "Had \(Self.count) messages confirmed, \(bench.crashVerb) a majority, published 100 more, and started the "
-                + "nodes again.", needs: Self.needs, checkMajorityDown)
+            did: "Had \(Self.messageCount) messages confirmed, \(bench.crashVerb) a majority, published 100 more, and "
+                + "started the nodes again.", needs: Self.needs, checkMajorityDown)
         try await bench.check(
             "A message that crashes its consumers is dropped at the delivery limit, unless it is dead-lettered.",
             did: "Let consumers die on one message in queues with a delivery limit of 2.", checkPoisonMessages)
@@ -46,6 +46,7 @@ struct QuorumDrill {
     private func declareWithAllMembers(_ name: String) async throws -> (queue: String, leader: DrillNode) {
         let (queue, leader) = try await declare(name)
         try await bench.pauseBeforeCrashes()
+        // Only the management API shows which members are online.
         guard !bench.target.management.isEmpty else { return (queue, leader) }
         let members = try await bench.wait(for: "the members of the queue") {
             let onlineMembers = try await bench.describe(queue)?.online
@@ -62,11 +63,11 @@ struct QuorumDrill {
         let traffic = Traffic(bench, queue: queue)
         let followers = bench.nodes.filter { $0 != leader }
         try await traffic.run(publishers: Array(followers.prefix(1))) {
-            try await traffic.waitForConfirms(Self.count)
+            try await traffic.waitForConfirms(Self.messageCount)
             traffic.beginOutage()
             try await bench.crash(leader)
             // Wait for more confirms than were in flight, so that some come from the new leader.
-            try await traffic.waitForConfirms(2 * Self.count)
+            try await traffic.waitForConfirms(2 * Self.messageCount)
         }
         let ledger = traffic.ledger
         return Outcome(
@@ -86,7 +87,7 @@ struct QuorumDrill {
         for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
         let traffic = Traffic(bench, queue: queue)
         try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
-            try await traffic.waitForConfirms(Self.count)
+            try await traffic.waitForConfirms(Self.messageCount)
         }
         let ledger = traffic.ledger
         return Outcome(
@@ -99,29 +100,31 @@ struct QuorumDrill {
     private func checkMajorityDown() async throws -> Outcome {
         let (queue, _) = try await declareWithAllMembers("majority")
         let client = try await bench.publisher(at: bench.first)
-        try await client.fill(0..<Self.count, to: .queue(queue))
+        try await client.fill(0..<Self.messageCount, to: .queue(queue))
         // Crash the smallest possible majority.
         for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
-        let runningNodes = bench.running.count
+        let runningCount = bench.running.count
         let (answers, symptom) = try await publishWithoutMajority(to: queue, with: client)
         await client.crash()
         try await bench.restartAll()
-        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
+        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.messageCount }
         return Outcome(
-            holds: answers.confirmed == 0 && recovered == Self.count,
-            "With \(runningNodes) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "
-                + "After the restart \(recovered) of \(Self.count) were back.",
-            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - recovered])
+            holds: answers.confirmed == 0 && recovered == Self.messageCount,
+            "With \(runningCount) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "
+                + "After the restart \(recovered) of \(Self.messageCount) were back.",
+            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.messageCount - recovered])
     }
 
-    /// Publishes to a queue that has lost its majority. Returns the answers, and the words for what the client saw.
+    /// Publishes 100 messages to a queue that has lost its majority, and waits a limited time for the answers. Returns
+    /// those that came, and a clause for the report that says what the client saw.
     private func publishWithoutMajority(to queue: String, with client: DrillClient) async throws -> (
         answers: [DrillClient.Answer], symptom: String
     ) {
-        client.publish(Self.count..<Self.count + 100, to: .queue(queue))
+        client.publish(Self.messageCount..<Self.messageCount + 100, to: .queue(queue))
         let deadline = ContinuousClock.now + Self.observationTime
-        try await client.wait(for: "the observation to end") {
-            $0.end != nil || $0.answers.count >= 100 || .now > deadline
+        try await client.wait(for: "the observation to end") { seen in
+            let isChannelClosed = seen.end != nil
+            return isChannelClosed || seen.answers.count >= 100 || .now > deadline
         }
         let answers = client.takeAnswers()
         let symptom =
@@ -135,6 +138,8 @@ struct QuorumDrill {
         return (answers, symptom)
     }
 
+    /// Crashes consumers on one message until it reaches the delivery limit. The message must then leave the queue, and
+    /// reach the dead-letter queue if there is one.
     private func checkPoisonMessages() async throws -> Outcome {
         let deadLetterQueue = try await declare("dead").queue
         let deadLettering: FieldTable = [
@@ -143,10 +148,10 @@ struct QuorumDrill {
         ]
         var table = DrillReport.Table(["queue", "deliveries", "kept", "dead letters"])
         var holds = true
-        let cases: [(words: String, arguments: FieldTable, deadLetters: Int)] = [
+        let cases: [(title: String, arguments: FieldTable, deadLetters: Int)] = [
             ("no dead-letter exchange", [:], 0), ("dead-letters at least once", deadLettering, 1),
         ]
-        for (words, arguments, expectedDeadLetters) in cases {
+        for (title, arguments, expectedDeadLetters) in cases {
             let limitedArguments = arguments.with(["x-delivery-limit": .int32(2)])
             let queue = try await declare("poison-\(expectedDeadLetters)", limitedArguments).queue
             try await bench.publisher(at: bench.last).fill([0], to: .queue(queue))
@@ -156,7 +161,7 @@ struct QuorumDrill {
                 try await bench.count(deadLetterQueue, at: bench.last, becoming: expectedDeadLetters) ?? 0
             // A delivery limit of 2 allows the first delivery and two redeliveries.
             holds = holds && deliveries == 3 && keptCount == 0 && deadLetterCount == expectedDeadLetters
-            table.rows.append([words] + [deliveries, keptCount, deadLetterCount].map(\.grouped))
+            table.rows.append([title] + [deliveries, keptCount, deadLetterCount].map(\.grouped))
         }
         return Outcome(
             holds: holds,

@@ -40,9 +40,9 @@ struct TransactionsDrill {
     /// Declares three queues, on different nodes if there are enough. The first queue is on the last node.
     private func declareQueues(_ name: String) async throws -> [String] {
         var queues: [String] = []
-        for place in 0..<3 {
-            let node = bench.nodes.reversed()[place % bench.nodes.count]
-            queues.append(try await bench.declareQueue("\(name)-\(place + 1)", on: node))
+        for index in 0..<3 {
+            let node = bench.nodes.reversed()[index % bench.nodes.count]
+            queues.append(try await bench.declareQueue("\(name)-\(index + 1)", on: node))
         }
         return queues
     }
@@ -70,6 +70,8 @@ struct TransactionsDrill {
             "The queues had \(before.listed) messages before the commit, and \(after.listed) after it.")
     }
 
+    /// Acknowledges the messages 0 to 9 and publishes 10 to 19 in one transaction, and rolls it back. Afterwards the
+    /// queue must hold the first ten messages and none of the others.
     private func checkRollback() async throws -> Outcome {
         let queue = try await bench.declareQueue("rollback", on: bench.first)
         try await bench.publisher(at: bench.first).fill(0..<10, to: .queue(queue))
@@ -78,6 +80,7 @@ struct TransactionsDrill {
         let deliveries = try await client.takeDeliveries(atLeast: 10, waitingFor: "10 deliveries")
         client.acknowledge(through: deliveries[9])
         client.publish(10..<20, to: .queue(queue))
+        // The commit after the rollback would apply anything that the rollback has failed to discard.
         try await client.call(TxRollback())
         try await client.call(TxCommit())
         await client.close()
@@ -92,6 +95,8 @@ struct TransactionsDrill {
         )
     }
 
+    /// Commits 10 messages to each of two queues, one of which has room for only 5. The transaction is atomic if both
+    /// queues get all 10, or if the commit fails and both stay empty.
     private func checkFullQueue() async throws -> Outcome {
         let limit: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
         let freeQueue = try await bench.declareQueue("free", on: bench.first)
@@ -118,9 +123,9 @@ struct TransactionsDrill {
 
     /// Returns the outcome of an atomicity check. Only Warren promises that a transaction is atomic, so on other
     /// brokers a partial transaction "fails as documented".
-    private func atomicityOutcome(_ isWhole: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
-        var outcome = Outcome(holds: isWhole, saw, figures: figures)
-        if !isWhole, bench.product != "Warren" {
+    private func atomicityOutcome(_ isAtomic: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
+        var outcome = Outcome(holds: isAtomic, saw, figures: figures)
+        if !isAtomic, bench.product != "Warren" {
             outcome.verdict = .failsAsDocumented
             outcome.saw +=
                 bench.product == "RabbitMQ"
@@ -130,6 +135,9 @@ struct TransactionsDrill {
         return outcome
     }
 
+    /// Crashes a node several times while a client commits. After each crash, every answered commit must be in all
+    /// queues. The open transaction, whose commit got no answer, must be either complete in all queues or absent from
+    /// all.
     private func checkCrashDuringCommit() async throws -> Outcome {
         let queues = try await declareQueues("crash")
         var timesComplete = 0
@@ -146,7 +154,7 @@ struct TransactionsDrill {
                     holds: false, "Crash \(round) lost \(lostCount.grouped) committed messages.",
                     figures: ["lost": lostCount])
             }
-            let openNumbers = commitCount * Self.size..<(commitCount + 1) * Self.size
+            let openNumbers = Self.messageNumbers(ofTransaction: commitCount)
             let openCounts = numbersByQueue.map { $0.count(where: openNumbers.contains) }
             if openCounts.allSatisfy({ $0 == 0 }) {
                 timesAbsent += 1
@@ -170,6 +178,9 @@ struct TransactionsDrill {
             figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
     }
 
+    /// The numbers of the messages that a transaction publishes to each queue. Transactions are counted from 0.
+    private static func messageNumbers(ofTransaction index: Int) -> Range<Int> { index * size..<(index + 1) * size }
+
     /// How many committed messages are missing, summed over the queues.
     private static func countLost(in numbersByQueue: [Set<Int>], afterCommits commitCount: Int) -> Int {
         let committedNumbers = 0..<commitCount * Self.size
@@ -184,10 +195,11 @@ struct TransactionsDrill {
     private func commitUntilCrash(_ queues: [String]) async throws -> Int {
         let client = try await transactionalClient(at: bench.last)
         let delay = Duration.microseconds(bench.random(in: 20_000...100_000))
-        @Sendable func commit(_ count: Int) async throws {
-            for queue in queues { client.publish(count * Self.size..<(count + 1) * Self.size, to: .queue(queue)) }
+        @Sendable func commit(_ index: Int) async throws {
+            for queue in queues { client.publish(Self.messageNumbers(ofTransaction: index), to: .queue(queue)) }
             try await client.call(TxCommit())
         }
+        // Complete one transaction before the delay starts, so that the crash never comes before the first commit.
         try await commit(0)
         async let committed: Int = {
             var count = 1
@@ -212,6 +224,8 @@ struct TransactionsDrill {
         return numbersByQueue
     }
 
+    /// Measures the publish rate for several transaction sizes. Each is compared with waiting for confirms in batches
+    /// of the same size, and with asynchronous confirms.
     private func measureRates() async throws -> Outcome {
         let asynchronousRate = try await bench.asynchronousRate()
         var table = DrillReport.Table(["size", "tx msg/s", "batch msg/s", "batch/tx", "async/tx"])
@@ -245,7 +259,7 @@ extension [Int] {
     /// The numbers as an English list, such as "1, 2 and 3".
     var listed: String {
         let texts = map(\.grouped)
-        return texts.count < 2
-            ? texts.joined() : texts.dropLast().joined(separator: ", ") + " and " + texts[texts.count - 1]
+        guard texts.count > 1, let lastText = texts.last else { return texts.joined() }
+        return texts.dropLast().joined(separator: ", ") + " and " + lastText
     }
 }

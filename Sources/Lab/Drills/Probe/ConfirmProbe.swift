@@ -6,7 +6,8 @@ package import WarrenAMQPClient
 package import WarrenDrillModel
 package import WarrenManagementModel
 
-/// Returns the AMQP addresses that reach the console's broker. If `vhost` is nil, each address keeps its own vhost.
+/// Returns AMQP addresses that were verified to reach the broker that the console shows, and no other. They use
+/// `vhost`; if that is nil, each address keeps its own vhost.
 package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
 
 /// Measures outages as a client sees them. The probe declares one quorum queue through each node, so that each node
@@ -30,6 +31,12 @@ package struct ConfirmProbe: ConfirmProbing {
     /// Returns a random name for a new probe.
     package static func name() -> String { ProbeReading.prefix + String(UInt32.random(in: 0 ... .max), radix: 36) }
 
+    /// Declares the queues and measures until the task is cancelled. Then it deletes the queues and sends a last
+    /// report.
+    /// - Parameters:
+    ///   - name: The vhost of the queues, and the prefix of their names.
+    ///   - origin: The instant from which the times in the reports are counted, in milliseconds.
+    ///   - report: Receives each reading.
     package func run(
         _ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void
     ) async {
@@ -40,9 +47,9 @@ package struct ConfirmProbe: ConfirmProbing {
         var queues: [String] = []
         do {
             nodes = try await targets(name.vhost)
-            try await declare(name.name, through: nodes, &queues)
-            let run = ProbeRun(
-                ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now()), queues: queues, now: now)
+            try await declare(name.name, through: nodes, recordingIn: &queues)
+            let ledger = ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now())
+            let run = ProbeRun(ledger, queues: queues, now: now)
             lastReading = await Self.measure(run, through: nodes, report: report)
         } catch {
             if !Task.isCancelled { lastReading.failure = "\(error)" }
@@ -62,24 +69,27 @@ package struct ConfirmProbe: ConfirmProbing {
         async -> ProbeReading
     {
         await withDiscardingTaskGroup { group in
-            for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
+            for (index, node) in nodes.enumerated() {
+                group.addTask { await run.keepClientsRunning(at: node.address, node: index) }
+            }
             repeat { report(run.reading()) } while (try? await Task.sleep(for: reportInterval)) != nil
             return run.reading()
         }
     }
 
-    /// Declares a queue through each node that answers, and appends its name to `queues`.
+    /// Declares a queue through each node that answers, and appends its name to `queues`. Even after an error, `queues`
+    /// lists every queue that may exist, so that the caller can delete them.
     /// - Throws: `ClientError` if no node answers or a declaration fails.
-    private func declare(_ name: String, through nodes: [Target], _ queues: inout [String]) async throws {
+    private func declare(_ name: String, through nodes: [Target], recordingIn queues: inout [String]) async throws {
         let arguments = Self.queueArguments
         var failure = ClientError.unreachable("no address is known")
-        for (place, node) in nodes.enumerated() {
+        for (index, node) in nodes.enumerated() {
             let connection: ClientConnection
             do { connection = try await ClientConnection.open(node.address) } catch {
                 failure = error
                 continue
             }
-            let queue = "\(name).\(place + 1)"
+            let queue = "\(name).\(index + 1)"
             queues.append(queue)
             do {
                 try await connection.openChannel().call(QueueDeclare(queue: queue, durable: true, arguments: arguments))
@@ -149,15 +159,16 @@ private final class ProbeRun: Sendable {
 
     func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
 
-    /// Publishes and consumes through one node, and reconnects after each failure, until the task is cancelled.
-    func work(_ address: AMQPURI, as node: Int) async {
+    /// Publishes and consumes through one node, and reconnects after each failure, until the task is cancelled. `node`
+    /// is the node's index in the ledger, which also records why the node is disconnected.
+    func keepClientsRunning(at address: AMQPURI, node: Int) async {
         repeat {
             let failure: ClientError?
             do {
                 let connection = try await ClientConnection.open(address, on: loop)
                 ledger.withLock { $0.note(trouble: nil, of: node) }
                 failure = await withTaskCancellationHandler {
-                    await work(on: connection, as: node)
+                    await runClients(on: connection, node: node)
                 } onCancel: {
                     // Abort instead of closing, because a node that hangs would never reply to a close.
                     Task { await connection.abort() }
@@ -171,21 +182,23 @@ private final class ProbeRun: Sendable {
 
     /// Runs a publisher and a consumer for every queue until one of them fails, and returns its error. Each publisher
     /// and consumer has its own channel, so that none waits for another.
-    private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
+    private func runClients(on connection: ClientConnection, node: Int) async -> ClientError? {
         await withTaskGroup(of: ClientError?.self) { group in
             for queue in queues.indices {
                 group.addTask { await self.publish(on: connection, ProbeLedger.Route(node: node, queue: queue)) }
                 group.addTask { await self.consume(self.queues[queue], on: connection) }
             }
-            let failure = await group.next()
+            let firstFailure: ClientError? = await group.next() ?? nil
             group.cancelAll()
             await connection.abort()
-            return failure ?? nil
+            return firstFailure
         }
     }
 
+    /// Records and acknowledges a queue's deliveries until the consumer fails. Returns the error, or nil if the task is
+    /// cancelled.
     private func consume(_ queue: String, on connection: ClientConnection) async -> ClientError? {
-        let (failures, fail) = AsyncStream.makeStream(of: ClientError.self)
+        let (failures, failureSink) = AsyncStream.makeStream(of: ClientError.self)
         do {
             let channel = try await connection.openChannel()
             channel.onLoop { channel in
@@ -195,8 +208,8 @@ private final class ProbeRun: Sendable {
                     }
                     channel.acknowledge(delivery.tag, multiple: false)
                 }
-                channel.onCancel = { _ in fail.yield(.unreachable("the broker cancelled the consumer")) }
-                channel.onEnd = { fail.yield($0) }
+                channel.onCancel = { _ in failureSink.yield(.unreachable("the broker cancelled the consumer")) }
+                channel.onEnd = { failureSink.yield($0) }
             }
             try await channel.call(BasicConsume(queue: queue))
         } catch {
@@ -205,36 +218,40 @@ private final class ProbeRun: Sendable {
         return await failures.first { _ in true }
     }
 
+    /// Publishes one numbered message in each ``ProbeReading/interval`` until the channel fails. Returns the error, or
+    /// nil if the task is cancelled.
     private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
         let queue = queues[route.queue]
         let tally = NIOLoopBoundBox.makeBoxSendingValue(Tally(), eventLoop: connection.eventLoop)
-        let (failures, fail) = AsyncStream.makeStream(of: ClientError.self)
+        let (failures, failureSink) = AsyncStream.makeStream(of: ClientError.self)
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()
-            channel.onLoop { self.handleConfirms(on: $0, route, tally, fail) }
+            channel.onLoop { self.installCallbacks(on: $0, route: route, tally: tally, failureSink: failureSink) }
             try await channel.call(ConfirmSelect())
         } catch {
             return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
-        // Publishes one message and schedules itself again.
-        @Sendable func beat(_ channel: ClientChannel) {
+        // The next call is scheduled first, so that publishing resumes after a turn in which the channel had no room.
+        @Sendable func publishAndReschedule(_ channel: ClientChannel) {
             guard !tally.value.isOver else { return }
-            channel.onLoop(atNextMultipleOf: ProbeReading.interval, beat)
+            channel.onLoop(atNextMultipleOf: ProbeReading.interval, publishAndReschedule)
             guard tally.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
             let number = ledger.withLock { $0.publish() }
             tally.value.recordPublish(number)
             Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
         }
-        channel.onLoop(beat)
+        channel.onLoop(publishAndReschedule)
         defer { channel.onLoop { _ in tally.value.isOver = true } }
         return await failures.first { _ in true }
     }
 
-    private func handleConfirms(
-        on channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: NIOLoopBoundBox<Tally>,
-        _ fail: AsyncStream<ClientError>.Continuation
+    /// Makes a publishing channel record its confirms in the ledger. The channel's end is reported to `failureSink`,
+    /// and so are `maxRefusals` nacks in a row.
+    private func installCallbacks(
+        on channel: ClientChannel, route: ProbeLedger.Route, tally: NIOLoopBoundBox<Tally>,
+        failureSink: AsyncStream<ClientError>.Continuation
     ) {
         channel.onConfirm = { [self] tag, multiple, isAck in
             let isSettled = { (entry: (tag: UInt64, number: Int)) in multiple ? entry.tag <= tag : entry.tag == tag }
@@ -243,9 +260,9 @@ private final class ProbeRun: Sendable {
             }
             tally.value.unconfirmed.removeAll(where: isSettled)
             tally.value.refusals = isAck ? 0 : tally.value.refusals + 1
-            if tally.value.refusals >= Self.maxRefusals { fail.yield(.unreachable("every message was refused")) }
+            if tally.value.refusals >= Self.maxRefusals { failureSink.yield(.unreachable("every message was refused")) }
         }
-        channel.onEnd = { fail.yield($0) }
+        channel.onEnd = { failureSink.yield($0) }
     }
 
     /// The state of one publishing channel.
@@ -254,6 +271,7 @@ private final class ProbeRun: Sendable {
         var unconfirmed: [(tag: UInt64, number: Int)] = []
         /// The number of nacks since the last ack.
         var refusals = 0
+        /// Whether the publisher has ended, which stops its periodic publishes.
         var isOver = false
 
         mutating func recordPublish(_ number: Int) {

@@ -16,6 +16,7 @@ struct ProbeLedger: Sendable {
     /// An overdue message counts as lost once this time has passed since its confirm and since the last outage on any
     /// route.
     static let lossTime = 10_000.0
+    /// Only this many of the latest outages are kept in each list.
     private static let maxOutages = 100
 
     /// The outages of one route or one queue, detected from the gaps between its confirms.
@@ -23,6 +24,7 @@ struct ProbeLedger: Sendable {
         var lastConfirm: Double
         var endedOutages: [ProbeReading.Outage] = []
 
+        /// Records a confirm. If it comes after a long gap, that gap is stored as an outage that has ended.
         mutating func confirm(at now: Double) {
             if now - lastConfirm > maxPause {
                 endedOutages = endedOutages.suffix(maxOutages - 1) + [.init(from: lastConfirm, to: now)]
@@ -30,6 +32,7 @@ struct ProbeLedger: Sendable {
             lastConfirm = now
         }
 
+        /// The outages that have ended, followed by the current one if confirms are overdue at `now`.
         func outages(at now: Double) -> [ProbeReading.Outage] {
             let isInOutage = now - lastConfirm > maxPause
             return isInOutage ? endedOutages + [.init(from: lastConfirm)] : endedOutages
@@ -37,7 +40,9 @@ struct ProbeLedger: Sendable {
     }
 
     private var totals: ProbeReading
+    /// The outages of each route, indexed by node and then by queue.
     private var routes: [[Track]]
+    /// The outages of each queue, during which it confirms nothing through any node.
     private var queues: [Track]
     private var published = 0
     /// The numbers of the undelivered messages, each with the time of its confirm, or nil if it is unconfirmed.
@@ -61,19 +66,26 @@ struct ProbeLedger: Sendable {
 
     mutating func confirm(_ number: Int, on route: Route, at now: Double) {
         totals.confirmed += 1
-        if undelivered[number] != nil { undelivered[number] = now }
+        // A message can be delivered before its confirm arrives.
+        let isUndelivered = undelivered[number] != nil
+        if isUndelivered { undelivered[number] = now }
         routes[route.node][route.queue].confirm(at: now)
         queues[route.queue].confirm(at: now)
     }
 
+    /// Records a delivery. A message that was counted as lost is no longer lost, and a repeated delivery counts as a
+    /// duplicate. Numbers that the probe has not published are ignored.
     mutating func deliver(_ number: Int) {
         guard (1...max(1, published)).contains(number) else { return }
         let isFirstDelivery = undelivered.removeValue(forKey: number) != nil || lostNumbers.remove(number) != nil
         if !isFirstDelivery { totals.duplicated += 1 }
     }
 
+    /// Records why the probe has no connection to a node, or nil once it is connected.
     mutating func note(trouble: String?, of node: Int) { totals.nodes[node].trouble = trouble }
 
+    /// Returns the counts and outages up to `now`. This also marks the messages that have been overdue for too long as
+    /// lost.
     mutating func reading(at now: Double) -> ProbeReading {
         let overdueCount = reviewUndelivered(at: now)
         var reading = totals
@@ -87,8 +99,10 @@ struct ProbeLedger: Sendable {
         return reading
     }
 
-    /// Counts the messages that are overdue for too long as lost, and returns how many others are overdue.
+    /// Marks the confirmed messages that have been missing for `lossTime` as lost. Returns the number of overdue
+    /// messages that may still arrive.
     private mutating func reviewUndelivered(at now: Double) -> Int {
+        // An unavailable node may be holding a message, so the wait for `lossTime` restarts after every outage.
         let latestOutages = routes.joined().compactMap { $0.outages(at: now).last }
         let lastOutageEnd = latestOutages.map { $0.to ?? now }.max()
         var overdueCount = 0
@@ -104,16 +118,20 @@ struct ProbeLedger: Sendable {
         return overdueCount
     }
 
-    /// Merges overlapping outages.
+    /// Merges overlapping outages, and returns the latest `maxOutages` of them in order of time.
     private static func joined(_ outages: [ProbeReading.Outage]) -> [ProbeReading.Outage] {
         var joined: [ProbeReading.Outage] = []
         for outage in outages.sorted(by: { $0.from < $1.from }) {
-            guard let last = joined.last, outage.from < last.to ?? .infinity else {
+            guard let last = joined.last, outage.from < (last.to ?? .infinity) else {
                 joined.append(outage)
                 continue
             }
-            // A nil end means that the outage continues, so the merged outage continues too.
-            joined[joined.count - 1].to = last.to.flatMap { end in outage.to.map { max(end, $0) } }
+            if let lastEnd = last.to, let end = outage.to {
+                joined[joined.count - 1].to = max(lastEnd, end)
+            } else {
+                // One of the two outages has not ended, so the merged outage has no end either.
+                joined[joined.count - 1].to = nil
+            }
         }
         return joined.suffix(maxOutages)
     }

@@ -54,8 +54,11 @@ final class DrillClient: Sendable {
         fileprivate var isConfirming = false
         fileprivate var acksAtOnce = false
         /// The publishes that are neither confirmed nor nacked yet, by delivery tag.
-        fileprivate var open: [UInt64: (number: Int, at: ContinuousClock.Instant)] = [:]
-        fileprivate var tags: (oldestOpen: UInt64, last: UInt64) = (1, 0)
+        fileprivate var unanswered: [UInt64: (number: Int, at: ContinuousClock.Instant)] = [:]
+        /// The delivery tag at which the next answer with the `multiple` flag starts. All earlier tags are answered.
+        fileprivate var nextMultipleStart: UInt64 = 1
+        fileprivate var lastPublishedTag: UInt64 = 0
+        /// The numbers of the messages that the broker has returned as unroutable, until their confirms arrive.
         fileprivate var returned: Set<Int> = []
     }
 
@@ -86,20 +89,25 @@ final class DrillClient: Sendable {
     /// Records the channel's confirms, returns, deliveries and end in `seen`.
     private func installCallbacks() {
         channel.onLoop { [weak self] channel in
-            channel.onConfirm = { [weak self] tag, multiple, isAck in self?.recordAnswer(tag, multiple, isAck) }
+            channel.onConfirm = { [weak self] tag, multiple, isAck in
+                self?.recordAnswer(tag: tag, multiple: multiple, isAck: isAck)
+            }
             channel.onReturn = { [weak self] message in
                 let number = Self.number(in: message.body)
                 self?.seen.withLock { _ = $0.returned.insert(number) }
             }
-            channel.onDelivery = { [weak self] in self?.handle($0) }
-            channel.onEnd = { [weak self] error in self?.seen.withLock { $0.end = $0.end ?? error } }
+            channel.onDelivery = { [weak self] in self?.recordDelivery($0) }
+            channel.onEnd = { [weak self] error in self?.recordEnd(error) }
             // The channel may have ended since it was opened.
             if let failure = channel.failure { channel.onEnd?(failure) }
             channel.onCancel = { [weak self] _ in
-                self?.seen.withLock { $0.end = $0.end ?? .refused(code: 404, text: "it has cancelled the consumer") }
+                self?.recordEnd(.refused(code: 404, text: "it has cancelled the consumer"))
             }
         }
     }
+
+    /// Records why the channel or its consumer has ended. Only the first reason is kept.
+    private func recordEnd(_ error: ClientError) { seen.withLock { $0.end = $0.end ?? error } }
 
     // MARK: Asking
 
@@ -116,7 +124,9 @@ final class DrillClient: Sendable {
         try await call(ConfirmSelect())
     }
 
-    /// Runs `work`, and aborts the connection if `limit` passes or the task is cancelled first.
+    /// Runs `work`, and aborts the connection if `limit` passes or the task is cancelled first. The abort makes `work`
+    /// fail, which ends the wait.
+    /// - Throws: `ClientError.unreachable` if the limit has passed, and otherwise the error of `work`.
     private static func withTimeLimit<Value>(
         _ connection: ClientConnection, limit: Duration, _ work: () async throws -> Value
     ) async throws -> Value {
@@ -127,7 +137,8 @@ final class DrillClient: Sendable {
         }
         defer { timer.cancel() }
         do {
-            return try await withTaskCancellationHandler(operation: work) { Task { await connection.abort() } }
+            return try await withTaskCancellationHandler(
+                operation: work, onCancel: { Task { await connection.abort() } })
         } catch ClientError.disconnected where .now >= deadline {
             throw ClientError.unreachable("no answer within \(limit.words)")
         }
@@ -141,7 +152,7 @@ final class DrillClient: Sendable {
         return Int(reply.messageCount)
     }
 
-    /// Waits until `condition` returns true.
+    /// Waits until `condition` returns true. `what` names the awaited event in the error message of a timeout.
     /// - Throws: The channel's error if it ends first, `DrillError.late` after `limit`, or `DrillError.setup` if the
     ///   broker blocks publishers.
     func wait(for what: String, within limit: Duration = DrillRun.stepTimeout, until condition: (Seen) -> Bool)
@@ -167,8 +178,8 @@ final class DrillClient: Sendable {
 
     /// Throws if a resource alarm blocks publishers. That is a problem of the setup, and does not disprove a claim.
     private func checkNotBlocked() async throws {
-        let reason = await withCheckedContinuation { answer in
-            channel.onLoop { answer.resume(returning: $0.blockedReason) }
+        let reason = await withCheckedContinuation { continuation in
+            channel.onLoop { continuation.resume(returning: $0.blockedReason) }
         }
         if let reason { throw DrillError.setup("the broker blocks publishers: \(reason)") }
     }
@@ -209,8 +220,8 @@ final class DrillClient: Sendable {
         seen.withLock { seen in
             guard seen.isConfirming else { return }
             for number in numbers {
-                seen.tags.last += 1
-                seen.open[seen.tags.last] = (number, now)
+                seen.lastPublishedTag += 1
+                seen.unanswered[seen.lastPublishedTag] = (number, now)
             }
         }
     }
@@ -235,13 +246,14 @@ final class DrillClient: Sendable {
     /// Returns and clears the broker's answers to publishes that have arrived since the last call.
     func takeAnswers() -> [Answer] { seen.withLock { exchange(&$0.answers, with: []) } }
 
-    private func recordAnswer(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
+    /// Turns a `basic.ack` or `basic.nack` into one ``Answer`` for each unanswered publish that it covers.
+    private func recordAnswer(tag: UInt64, multiple: Bool, isAck: Bool) {
         let now = ContinuousClock.now
         seen.withLock { seen in
-            guard tag <= seen.tags.last else { return }
-            let firstTag = multiple ? seen.tags.oldestOpen : tag
+            guard tag <= seen.lastPublishedTag else { return }
+            let firstTag = multiple ? seen.nextMultipleStart : tag
             for settledTag in stride(from: firstTag, through: tag, by: 1) {
-                guard let (number, publishedAt) = seen.open.removeValue(forKey: settledTag) else { continue }
+                guard let (number, publishedAt) = seen.unanswered.removeValue(forKey: settledTag) else { continue }
                 // A nack takes precedence over a return, because LavinMQ 2.9 sends both for a mandatory message that a
                 // full queue refuses.
                 let wasReturned = seen.returned.remove(number) != nil
@@ -249,7 +261,7 @@ final class DrillClient: Sendable {
                 let kind = isAck ? kindOfAck : .refused
                 seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - publishedAt))
             }
-            if multiple { seen.tags.oldestOpen = max(seen.tags.oldestOpen, tag + 1) }
+            if multiple { seen.nextMultipleStart = max(seen.nextMultipleStart, tag + 1) }
         }
     }
 
@@ -274,7 +286,7 @@ final class DrillClient: Sendable {
     /// Acknowledges a delivery and all earlier ones.
     func acknowledge(through delivery: Delivery) { channel.onLoop { $0.acknowledge(delivery.tag, multiple: true) } }
 
-    private func handle(_ delivery: ClientChannel.Delivery) {
+    private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         let record = Delivery(
             number: Self.number(in: delivery.body), tag: delivery.tag, isRedelivered: delivery.isRedelivered)
         let acksAtOnce = seen.withLock { seen in
@@ -291,6 +303,7 @@ final class DrillClient: Sendable {
 }
 
 extension [DrillClient.Answer] {
+    /// The number of messages that the broker has confirmed without returning them.
     var confirmed: Int { count { $0.kind == .confirmed } }
     var refused: Int { count { $0.kind == .refused } }
     var returned: Int { count { $0.kind == .returned } }

@@ -18,6 +18,7 @@ extension DrillRun {
     private static let countTimeout = Duration.seconds(10)
     /// How long a publish may go unanswered before it is retried on a new channel.
     private static let confirmTimeout = Duration.seconds(5)
+    /// How long ``pauseBeforeCrashes()`` waits.
     private static let settlingTime = Duration.seconds(3)
 
     // MARK: Clients
@@ -40,38 +41,37 @@ extension DrillRun {
     }
 
     func closeClients() async {
-        let clients = state.withLock { state in
-            defer { state.clients = [] }
-            return state.clients
-        }
+        let clients = state.withLock { exchange(&$0.clients, with: []) }
         for client in clients { await client.close() }
     }
 
     /// Calls `poll` repeatedly until it returns a value. After a crash, connections and queues fail for a while, so
     /// client errors count as "not yet".
+    /// - Throws: `DrillError.late` after `limit`. Its text names `what` was awaited, and the last poll's error, if any.
     @discardableResult
     func wait<Value>(
         for what: String, within limit: Duration = DrillRun.stepTimeout, _ poll: () async throws -> Value?
     ) async throws -> Value {
         let deadline = ContinuousClock.now + limit
-        var reason = ""
+        var lastErrorNote = ""
         var pause = Self.pollPauses.lowerBound
         repeat {
             do {
                 if let value = try await poll() { return value }
-                reason = ""
+                lastErrorNote = ""
             } catch let error as ClientError {
                 // ACCESS_REFUSED is permanent, so retrying would not help.
                 if case .refused(code: 403, _) = error { throw error }
-                reason = " (\(error))"
+                lastErrorNote = " (\(error))"
             }
             try await Task.sleep(for: pause)
             pause = min(pause * 2, Self.pollPauses.upperBound)
         } while .now < deadline
-        throw DrillError.late(what + reason, limit)
+        throw DrillError.late(what + lastErrorNote, limit)
     }
 
-    /// Runs `work` on a new connection, and closes the connection afterwards.
+    /// Runs `work` on a new connection, and closes the connection afterwards. If `work` throws, the connection is
+    /// dropped without waiting for the broker, which may no longer answer.
     func withConnection<Value>(to node: DrillNode, _ work: (DrillClient) async throws -> Value) async throws -> Value {
         let client = try await connect(to: node)
         do {
@@ -94,6 +94,7 @@ extension DrillRun {
     ) async throws -> String {
         let queue = prefix + name
         try checkOperatorPolicies(for: queue)
+        // Record the queue before declaring it, so that it is deleted at the end even if the reply never arrives.
         state.withLock { $0.queues.append(queue) }
         var arguments = arguments
         arguments["x-expires"] = arguments["x-expires"] ?? .int32(Self.queueExpiryMilliseconds)
@@ -119,12 +120,13 @@ extension DrillRun {
         return exchange
     }
 
-    /// Sets a policy for the queues and exchanges whose names begin with `start`. It outranks the broker's own
-    /// policies, and the drill's policies with a shorter `start`.
-    func setPolicy(_ definition: [String: JSONValue], for start: String) async throws {
+    /// Sets a policy for the queues and exchanges whose names begin with `namePrefix`. It outranks the broker's own
+    /// policies, and the drill's policies with a shorter prefix.
+    func setPolicy(_ definition: [String: JSONValue], for namePrefix: String) async throws {
         let policy = PolicyInfo(
-            vhost: vhost, name: start + "*", pattern: "^" + start.replacing(".", with: "\\."),
-            priority: Self.basePolicyPriority + start.count, definition: definition)
+            vhost: vhost, name: namePrefix + "*", pattern: "^" + namePrefix.replacing(".", with: "\\."),
+            priority: Self.basePolicyPriority + namePrefix.count, definition: definition)
+        // Record the policy first, so that it is deleted at the end. Only a refusal proves that it was not created.
         state.withLock { $0.policies.append(policy.name) }
         do {
             try await askManagementAPI { endpoint throws(EndpointError) in try await endpoint.setPolicy(policy) }
@@ -162,6 +164,8 @@ extension DrillRun {
             "the operator policy \(matchingPolicy.name) would limit its queues; use a vhost without one")
     }
 
+    /// Deletes the exchanges, queues and policies that the run has created. The AMQP deletions are retried, because a
+    /// node may still be recovering from a crash.
     func deleteDeclarations() async throws {
         let (queues, exchanges, policies) = state.withLock { ($0.queues, $0.exchanges, $0.policies) }
         if !queues.isEmpty || !exchanges.isEmpty {
@@ -204,7 +208,8 @@ extension DrillRun {
     }
 
     /// Takes all messages out of a queue, and returns their numbers in order. The broker's counts may be stale after a
-    /// crash, so a marker message is published to find the end.
+    /// crash, so a marker message is published to find the end. If the connection fails, this continues on a new one
+    /// with a new marker.
     func drain(_ queue: String, at node: DrillNode) async throws -> [Int] {
         var numbers: [Int] = []
         try await wait(for: "the messages of a queue") {
@@ -214,6 +219,7 @@ extension DrillRun {
                 while true {
                     let deliveries = try await client.takeDeliveries(waitingFor: "the messages of a queue")
                     let deliveredNumbers = deliveries.map(\.number)
+                    // Negative numbers are markers, possibly of an earlier attempt.
                     numbers += deliveredNumbers.filter { $0 >= 0 }
                     if deliveredNumbers.contains(marker) { return true }
                 }
@@ -224,7 +230,7 @@ extension DrillRun {
 
     /// Publishes a message that marks the end of a queue. Returns its number, or nil if it was not confirmed.
     private func publishMarker(to queue: String, with client: DrillClient) async throws -> Int? {
-        // The drill's own messages have no negative numbers.
+        // A negative number cannot be confused with the drill's own messages.
         let marker = -Int.random(in: 1...Int.max)
         try await client.selectConfirms()
         client.publish([marker], to: .queue(queue))
@@ -256,6 +262,7 @@ extension DrillRun {
     }
 
     /// Sends a request to each management API in turn until one answers. Returns nil if the answer is "not found".
+    /// - Throws: Any other error that the broker answers with, or the last error if no API answers.
     @discardableResult
     func askManagementAPI<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws
         -> Value?
@@ -282,8 +289,8 @@ extension DrillRun {
     /// The nodes that are up.
     var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
 
-    /// Pauses before a crash experiment on a broker other than Warren, because the drills' claims are about a broker in
-    /// steady use.
+    /// Lets the broker come to rest before a crash experiment, because the drills' claims are about a broker in steady
+    /// use. Warren gets no such pause, and none is needed if no node can be crashed.
     func pauseBeforeCrashes() async throws {
         if product != "Warren", target.control != nil { try await Task.sleep(for: Self.settlingTime) }
     }
@@ -291,14 +298,14 @@ extension DrillRun {
     /// Crashes a node, and verifies the crash by waiting until a connection to that node ends.
     func crash(_ node: DrillNode) async throws {
         guard let control = target.control else { throw DrillError.skipped(target.whyNoCrashes) }
-        let witness = try? await connect(to: node)
+        let watchingClient = try? await connect(to: node)
         try Task.checkCancellation()
         // Mark the node as down first, so that it is restarted later. Even a command that fails may have killed it.
         state.withLock { $0.down.append(node) }
         // Use a new task, so that cancelling the drill does not interrupt the command.
         try await Task { try await control.crash(node) }.value
         do {
-            try await witness?.wait(for: "a node to stop", within: .seconds(25)) { $0.end != nil }
+            try await watchingClient?.wait(for: "a node to stop", within: .seconds(25)) { $0.end != nil }
         } catch DrillError.late {
             throw DrillError.setup(
                 "\(node.name) still serves its clients 25 s after the crash command, which must kill it at once")
@@ -318,6 +325,8 @@ extension DrillRun {
         for node in nodes { try await waitUntilStarted(node) }
     }
 
+    /// Runs the restarts concurrently, and removes each node from the list of down nodes once its restart has
+    /// succeeded.
     private func restart(_ downNodes: [DrillNode], with control: any NodeControl) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in downNodes.reversed() {
@@ -330,6 +339,8 @@ extension DrillRun {
         }
     }
 
+    /// Waits until a node accepts a connection. A timeout becomes a setup error, because a node that does not start
+    /// neither proves nor refutes the experiment's claim.
     private func waitUntilStarted(_ node: DrillNode) async throws {
         do {
             try await wait(for: "\(node.name) to start", within: Self.nodeStartTimeout) {

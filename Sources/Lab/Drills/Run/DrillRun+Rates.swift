@@ -3,15 +3,16 @@ internal import WarrenManagementModel
 
 /// Measuring publish rates.
 extension DrillRun {
-    /// Measures how many persistent messages per second one publisher gets into a durable classic queue. There is no
-    /// consumer, because the broker could skip the disk write for a message that is consumed and acknowledged at once.
-    func rate(_ change: (inout LoadPlan) -> Void) async throws -> Double {
+    /// Measures how many persistent messages per second one publisher gets into a durable classic queue. `configure`
+    /// must turn on confirms or transactions in the plan, because only confirmed or committed messages count.
+    func rate(_ configure: (inout LoadPlan) -> Void) async throws -> Double {
         var plan = LoadPlan()
+        // With a consumer, the broker could skip the disk write for a message that is acknowledged at once.
         plan.consumers = 0
         plan.isPersistent = true
         plan.queueType = "classic"
         plan.seconds = options.measuring / .seconds(1)
-        change(&plan)
+        configure(&plan)
         var generator = LoadGenerator(uri: first.uri, plan: plan)
         generator.prefix = prefix
         let report = try await generator.run()
@@ -33,7 +34,7 @@ extension DrillRun {
 }
 
 extension Double {
-    /// The nearest whole number.
+    /// The nearest whole number, clamped to ±10^15 so that the conversion cannot trap. Infinity and NaN give 0.
     var whole: Int { isFinite ? Int(min(max(rounded(), -1e15), 1e15)) : 0 }
 
     /// The number as text, with one decimal place if it is below 10 and none otherwise: "0.4", "1,250".

@@ -25,10 +25,12 @@ enum DrillError: Error, CustomStringConvertible {
 /// The result of one experiment: its verdict, a description of what happened, and its measurements.
 struct Outcome {
     var verdict: DrillReport.Verdict
+    /// A description of what happened, for the report.
     var saw: String
     var figures: [String: Double]
     var table: DrillReport.Table?
 
+    /// Creates the outcome of an experiment that tested a claim. `saw` describes what happened.
     init(holds: Bool, _ saw: String, figures: [String: Int] = [:], table: DrillReport.Table? = nil) {
         verdict = holds ? .holds : .fails
         self.saw = saw
@@ -36,6 +38,7 @@ struct Outcome {
         self.figures = figures.mapValues(Double.init)
     }
 
+    /// Creates the outcome of an experiment that only measures, and so neither holds nor fails.
     init(measured saw: String, figures: [String: Int], table: DrillReport.Table) {
         self.init(holds: true, saw, figures: figures, table: table)
         verdict = .measured
@@ -98,8 +101,15 @@ final class DrillRun: Sendable {
 
     func random(in range: ClosedRange<Int>) -> Int { state.withLock { Int.random(in: range, using: &$0.random) } }
 
-    /// Runs one experiment and adds its outcome to the report. If waiting for the broker times out, the experiment
-    /// fails and the drill continues. Other errors end the drill.
+    /// Runs one experiment and adds its outcome to the report. Nodes that an earlier experiment left down are restarted
+    /// first. If waiting for the broker times out, the experiment fails and the drill continues. Other errors end the
+    /// drill.
+    /// - Parameters:
+    ///   - claim: The promise that the experiment tests.
+    ///   - did: What the experiment does, in the past tense, for the report.
+    ///   - needs: What the target must offer. Otherwise the experiment is skipped.
+    ///   - isMain: Whether this is the drill's main experiment.
+    ///   - experiment: Performs the experiment.
     func check(
         _ claim: String, did: String, needs: [Precondition] = [], isMain: Bool = false,
         _ experiment: () async throws -> Outcome
@@ -126,6 +136,7 @@ final class DrillRun: Sendable {
             let index = report.checks.count - 1
             report.checks[index].verdict = outcome.verdict
             report.checks[index].saw = outcome.saw
+            // The report must not describe the steps of an experiment that was skipped.
             if outcome.verdict == .skipped { report.checks[index].did = "" }
             report.checks[index].figures = outcome.figures
             report.checks[index].table = outcome.table
@@ -140,6 +151,7 @@ final class DrillRun: Sendable {
         state.withLock { $0.report.problems.append(problem.hasSuffix(".") ? problem : problem + ".") }
     }
 
+    /// Throws `DrillError.skipped` if the target does not meet the precondition.
     private func require(_ need: Precondition) throws {
         switch need {
         case .crashes where target.control == nil:
@@ -152,6 +164,7 @@ final class DrillRun: Sendable {
         }
     }
 
+    /// Changes the report, updates its running time, and passes it to the progress callback.
     private func updateReport(_ body: @Sendable (inout DrillReport) -> Void) {
         let report = state.withLock { state in
             body(&state.report)
@@ -171,9 +184,10 @@ final class DrillRun: Sendable {
 
     /// Connects to every address and records its node. Throws if two addresses lead to the same node.
     private func identifyNodes() async throws {
-        for (place, uri) in target.nodes.enumerated() {
-            let client = try await connect(to: DrillNode(index: place, name: "\(uri)", uri: uri))
-            let node = DrillNode(index: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
+        for (index, uri) in target.nodes.enumerated() {
+            // The address stands in for the node's name until that is known.
+            let client = try await connect(to: DrillNode(index: index, name: "\(uri)", uri: uri))
+            let node = DrillNode(index: index, name: try await name(of: client) ?? "\(uri)", uri: uri)
             if let duplicate = nodes.first(where: { $0.name == node.name }) {
                 throw DrillError.setup(
                     "\(duplicate.uri) and \(uri) lead to the same node; give each node's own address once")
@@ -189,14 +203,14 @@ final class DrillRun: Sendable {
     private func reportProductAndSize() {
         // Without the management API there is no proof that the addresses are different nodes of one broker, so the
         // report says "addresses" instead of "nodes".
-        let size =
-            target.management.isEmpty && nodes.count > 1 ? "\(nodes.count) addresses" : nodes.count.counting("node")
+        let areNodesUnverified = target.management.isEmpty && nodes.count > 1
+        let size = areNodesUnverified ? "\(nodes.count) addresses" : nodes.count.counting("node")
         let broker = "\(state.withLock { $0.product }), \(size)"
         updateReport { $0.broker = broker }
     }
 
-    /// Throws if a resource alarm is in effect. A broker reports one only to publishers, so this publishes an
-    /// unroutable message.
+    /// Throws if a resource alarm is in effect. A broker reports an alarm only to publishers, so this publishes an
+    /// unroutable message. The wait for its confirm throws if the broker blocks the connection.
     private func checkForAlarm() async throws {
         _ = try await withConnection(to: first) { client in
             try await client.selectConfirms()
@@ -204,8 +218,8 @@ final class DrillRun: Sendable {
         }
     }
 
-    /// Returns the name of a client's node. It declares an exclusive queue, which is always placed on that node, and
-    /// asks the management API where the queue is.
+    /// Returns the name of a client's node, or nil without a management API. It declares an exclusive queue, which is
+    /// always placed on that node, and asks the management API where the queue is.
     private func name(of client: DrillClient) async throws -> String? {
         guard !target.management.isEmpty else { return nil }
         let queue = prefix + "node-\(client.node.index)"

@@ -21,18 +21,18 @@ package struct ScratchCluster: DrillRunning {
     package func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {
         var report = DrillReport(drill)
         do {
-            var node = NodeConfiguration(seed: options.seed)
-            if drill == .acks { node.deliveryAckTimeout = UInt64(Self.ackTimeout / .milliseconds(1)) }
-            let cluster = try await RunningCluster.start(ClusterOptions(allowsFaults: true), template: node)
-            let nodes = Result { try cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") } }
-            if case .success(let nodes) = nodes {
+            var configuration = NodeConfiguration(seed: options.seed)
+            if drill == .acks { configuration.deliveryAckTimeout = UInt64(Self.ackTimeout / .milliseconds(1)) }
+            let cluster = try await RunningCluster.start(ClusterOptions(allowsFaults: true), template: configuration)
+            let parsedAddresses = Result { try cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") } }
+            if case .success(let nodes) = parsedAddresses {
                 var target = DrillTarget(nodes: nodes, management: [cluster.endpoint], control: PowerSwitch(cluster))
                 target.ackTimeout = drill == .acks ? Self.ackTimeout : nil
                 report = await drill.run(on: target, options: options, progress: progress)
             }
             try await cluster.stop()
             // Throw any error from parsing the addresses only now, after the cluster has stopped.
-            _ = try nodes.get()
+            _ = try parsedAddresses.get()
         } catch {
             report.problems.append("The throw-away cluster failed: \(error).")
             report.finish()
@@ -44,7 +44,7 @@ package struct ScratchCluster: DrillRunning {
 /// Runs drills on the broker that the console is connected to. It never crashes that broker's nodes.
 package struct BrokerDrills: DrillRunning {
     let management: [DrillTarget.Endpoint]
-    /// The context's vhost, or nil to use the vhost of the addresses.
+    /// The vhost of the console's context, or nil to use the vhost in each address.
     var vhost: String?
     let addresses: ProvenAddresses
 

@@ -17,28 +17,33 @@ final class Traffic: Sendable {
         private(set) var duplicated = 0
         /// The longest time between two confirms.
         var longestPause = Duration.zero
-        private var confirmedAt: ContinuousClock.Instant?
+        private var lastConfirmTime: ContinuousClock.Instant?
         /// The messages that must be published again, because their publisher disconnected before it saw a confirm.
         fileprivate var unconfirmed: [Int] = []
         fileprivate var isPublishing = true
+        /// The crash requests that no client has carried out yet, by the role of the client that must crash.
         fileprivate var wantedCrashes: Set<Role> = []
 
         var sent: Int { messages.count }
         /// The number of confirmed messages that were never processed.
         var missing: Int { messages.count { $0.isConfirmed && $0.deliveries == 0 } }
 
+        /// Adds `count` unconfirmed messages to the ledger, and returns their numbers.
         mutating func newNumbers(_ count: Int) -> Range<Int> {
+            let firstNumber = messages.count
             messages += repeatElement((isConfirmed: false, deliveries: UInt8(0)), count: count)
-            return messages.count - count..<messages.count
+            return firstNumber..<messages.count
         }
 
         mutating func confirm(_ number: Int, at time: ContinuousClock.Instant) {
             messages[number].isConfirmed = true
             confirmed += 1
-            if let confirmedAt { longestPause = max(longestPause, time - confirmedAt) }
-            confirmedAt = max(time, confirmedAt ?? time)
+            if let lastConfirmTime { longestPause = max(longestPause, time - lastConfirmTime) }
+            // Several publishers report their confirms in batches, so the times can arrive out of order.
+            lastConfirmTime = max(time, lastConfirmTime ?? time)
         }
 
+        /// Records that a consumer has processed a message. Unknown numbers are ignored.
         mutating func process(_ number: Int) {
             // Only the first two deliveries of a message change the counts.
             guard messages.indices.contains(number), messages[number].deliveries < 2 else { return }
@@ -56,6 +61,8 @@ final class Traffic: Sendable {
     private static let maxUnconfirmed = 500
     /// A publisher switches to the next node after this time without a confirm.
     private static let confirmTimeout = Duration.seconds(5)
+    /// The wait for the consumers ends after this time without a new delivery.
+    private static let stallTimeout = DrillRun.stepTimeout / 2
     private static let prefetch = 100
 
     private let bench: DrillRun
@@ -72,8 +79,9 @@ final class Traffic: Sendable {
 
     var ledger: Ledger { state.withLock { $0 } }
 
-    /// Runs one client on each of the given nodes while the closure `meanwhile` causes the crashes. After it returns,
-    /// this waits until every message is confirmed, and drains the queue.
+    /// Runs a publisher on each node in `publishers` and a consumer on each node in `consumers`, while `meanwhile`
+    /// causes the crashes. Afterwards this waits until every message is confirmed, stops the clients, and counts the
+    /// messages that are left in the queue as processed.
     func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }
@@ -87,7 +95,9 @@ final class Traffic: Sendable {
             if !consumers.isEmpty { try await waitWhileDelivering() }
         }
         let remainingNumbers = try await bench.drain(queue, at: bench.running[0])
-        state.withLock { ledger in for number in remainingNumbers { ledger.process(number) } }
+        state.withLock { ledger in
+            for number in remainingNumbers { ledger.process(number) }
+        }
     }
 
     /// Waits for `count` more confirms.
@@ -104,19 +114,21 @@ final class Traffic: Sendable {
     /// Crashes the next client in this role that has messages in flight, and waits until that has happened.
     func crash(_ role: Role) async throws {
         state.withLock { _ = $0.wantedCrashes.insert(role) }
-        try await bench.wait(for: "an active client") {
-            state.withLock { $0.wantedCrashes.contains(role) } ? nil : true
+        try await bench.wait(for: "an active client") { () -> Bool? in
+            let isPending = state.withLock { $0.wantedCrashes.contains(role) }
+            return isPending ? nil : true
         }
     }
 
-    private func mustCrash(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
+    /// Returns whether the calling client must crash now. The request is removed, so that only one client crashes.
+    private func takeCrashRequest(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
 
     /// Waits until the consumers have processed every message or stop making progress. The broker requeues a crashed
     /// consumer's deliveries with a delay, so draining the queue at once could miss them.
     private func waitWhileDelivering() async throws {
         var lastDelivered = -1
         var lastProgress = ContinuousClock.now
-        while .now - lastProgress < DrillRun.stepTimeout / 2 {
+        while .now - lastProgress < Self.stallTimeout {
             let (delivered, sent) = state.withLock { ($0.delivered, $0.sent) }
             if delivered == sent { return }
             if delivered != lastDelivered {
@@ -127,20 +139,24 @@ final class Traffic: Sendable {
         }
     }
 
+    /// Runs `work` again and again until the task is cancelled. It starts on `node`, and moves to the next node after
+    /// each error.
     private func keepConnected(from node: DrillNode, _ work: (DrillNode) async throws -> Void) async {
         let nodes = bench.nodes
-        var place = node.index
+        var nodeIndex = node.index
         while !Task.isCancelled {
             do {
-                try await work(nodes[place % nodes.count])
+                try await work(nodes[nodeIndex % nodes.count])
             } catch {
                 // Try the next node, whatever the error was. The ledger shows what was lost.
-                place += 1
+                nodeIndex += 1
                 try? await Task.sleep(for: .milliseconds(20))
             }
         }
     }
 
+    /// Publishes a batch in each `batchInterval` on one connection, and records the confirms. Returns after a requested
+    /// crash, and throws when the publisher should move to another node.
     private func publish(at node: DrillNode) async throws {
         var inFlight: Set<Int> = []
         // Leave the unconfirmed messages for the next connection to resend.
@@ -150,11 +166,12 @@ final class Traffic: Sendable {
             var answeredAt = ContinuousClock.now
             while true {
                 let numbers = nextBatch(inFlightCount: inFlight.count)
+                // The timeout for confirms runs only while messages are in flight.
                 if inFlight.isEmpty { answeredAt = .now }
                 inFlight.formUnion(numbers)
                 client.publish(numbers, to: route)
                 try await Task.sleep(for: Self.batchInterval)
-                if !numbers.isEmpty, mustCrash(.publisher) { return await client.crash() }
+                if !numbers.isEmpty, takeCrashRequest(.publisher) { return await client.crash() }
                 let answers = client.takeAnswers()
                 for answer in answers where answer.kind == .confirmed {
                     inFlight.remove(answer.number)
@@ -164,7 +181,8 @@ final class Traffic: Sendable {
                 if let end = client.end { throw end }
                 // Reconnect after a timeout, and also after a nack or a return: once a node is lost, some channels of
                 // RabbitMQ 3.10 refuse every message, while a new channel works.
-                guard answers.confirmed == answers.count, .now - answeredAt < Self.confirmTimeout else {
+                let areAllConfirmed = answers.confirmed == answers.count
+                guard areAllConfirmed, .now - answeredAt < Self.confirmTimeout else {
                     throw DrillError.late("a confirm", Self.confirmTimeout)
                 }
             }
@@ -181,13 +199,15 @@ final class Traffic: Sendable {
         }
     }
 
+    /// Records and then acknowledges deliveries on one connection. Returns after a requested crash, and throws if the
+    /// connection fails.
     private func consume(at node: DrillNode) async throws {
         try await bench.withConnection(to: node) { client in
             try await client.consume(queue, prefetch: Self.prefetch, acks: .byHand)
             while true {
                 let deliveries = try await client.takeDeliveries(waitingFor: "a delivery")
                 // Simulate a crash during the work: process half of the deliveries and acknowledge none.
-                let isDying = mustCrash(.consumer)
+                let isDying = takeCrashRequest(.consumer)
                 let processedDeliveries = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
                 state.withLock { ledger in for delivery in processedDeliveries { ledger.process(delivery.number) } }
                 if isDying { return await client.crash() }

@@ -45,10 +45,12 @@ struct DeliveryAudit: Sendable {
 
     private var ledgers: [DeliveryLedger]
     private var consumerCount = 0
+    /// The total length of the finished periods with a consumer attached, in milliseconds.
     private var earlierAttachedTime: UInt64 = 0
+    /// When the current period with a consumer attached began. Valid only while `consumerCount` is above 0.
     private var attachedSince: UInt64 = 0
 
-    /// An audit for `publishers` publishers, numbered from 0.
+    /// Creates an audit for `publishers` publishers, numbered from 0. Each starts with a copy of `ledger`.
     init(publishers: Int, ledger: DeliveryLedger = DeliveryLedger()) {
         ledgers = Array(repeating: ledger, count: publishers)
     }
@@ -92,13 +94,14 @@ struct DeliveryAudit: Sendable {
         consumerCount -= 1
     }
 
-    /// A message was delivered. It is ignored if its publisher is not in this audit.
+    /// Records the delivery of a message. It is ignored if its publisher is not in this audit.
     mutating func received(_ number: UInt64, from publisher: Int, isRedelivered: Bool, at now: UInt64) {
         guard ledgers.indices.contains(publisher) else { return }
         ledgers[publisher].receive(number, isRedelivered: isRedelivered, at: attachedTime(by: now))
     }
 
-    /// The user deleted or purged the queue: its messages will not be delivered, and do not count as lost.
+    /// Records that the user has deleted or purged the queue. Its messages will not be delivered, and do not count as
+    /// lost.
     mutating func queueEmptied() {
         for index in ledgers.indices { ledgers[index].stopExpectingDeliveries() }
     }
@@ -108,9 +111,10 @@ struct DeliveryAudit: Sendable {
     /// Counts overdue messages as lost.
     mutating func countOverdue(at now: UInt64) {
         let attachedTime = attachedTime(by: now)
+        // Without a consumer, it is normal that nothing is delivered.
+        let silenceLimit: UInt64 = consumerCount > 0 ? Self.drainPatience : .max
         for index in ledgers.indices {
-            ledgers[index].countLosses(
-                at: attachedTime, afterGap: Self.patience, afterSilence: consumerCount > 0 ? Self.drainPatience : .max)
+            ledgers[index].countLosses(at: attachedTime, afterGap: Self.patience, afterSilence: silenceLimit)
         }
     }
 
@@ -123,6 +127,7 @@ struct DeliveryAudit: Sendable {
     /// The total time with a consumer attached up to `now`, in milliseconds.
     private func attachedTime(by now: UInt64) -> UInt64 {
         guard consumerCount > 0 else { return earlierAttachedTime }
-        return earlierAttachedTime + now - min(now, attachedSince)
+        let currentPeriod = now - min(now, attachedSince)
+        return earlierAttachedTime + currentPeriod
     }
 }

@@ -6,12 +6,14 @@ final class DeliveryAudits: Sendable {
     private let marks: [String: UInt32]
     private let audits: Mutex<[String: DeliveryAudit]>
 
+    /// Creates an audit for each audited flow, and gives every flow its own mark. See ``mark(of:)``.
     init(_ flows: [DemoFlow]) {
         var audits: [String: DeliveryAudit] = [:]
         for flow in flows where flow.isAudited { audits[flow.queue] = DeliveryAudit(publishers: flow.publishers.count) }
         self.audits = Mutex(audits)
         let firstMark = UInt32.random(in: .min ... .max)
-        marks = Dictionary(uniqueKeysWithValues: flows.enumerated().map { ($1.queue, firstMark &+ UInt32($0)) })
+        let queuesAndMarks = flows.enumerated().map { index, flow in (flow.queue, firstMark &+ UInt32(index)) }
+        marks = Dictionary(uniqueKeysWithValues: queuesAndMarks)
     }
 
     /// Returns the tag that this run of the demo puts into each message for `queue`. The tag lets consumers ignore
@@ -25,11 +27,11 @@ final class DeliveryAudits: Sendable {
         clock.withLock { $0.advance(to: NIODeadline.now().uptimeNanoseconds / 1_000_000) }
     }
 
-    /// Changes the audit of a queue, if it has one.
-    func updateAudit<Value: Sendable>(of queue: String, _ entry: (inout DeliveryAudit) -> Value) -> Value? {
+    /// Changes the audit of a queue and returns the result of `update`, or nil if the queue is not audited.
+    func updateAudit<Value: Sendable>(of queue: String, _ update: (inout DeliveryAudit) -> Value) -> Value? {
         audits.withLock { audits in
             // Change the audit in place. Otherwise every call would copy it.
-            audits.index(forKey: queue).map { entry(&audits.values[$0]) }
+            audits.index(forKey: queue).map { update(&audits.values[$0]) }
         }
     }
 

@@ -5,18 +5,19 @@ internal import NIOCore
 struct DeliveryLedger: Sendable {
     /// Maximum number of messages in `entries`; older ones are not checked.
     var maxEntries = 65_536
-    /// The maximum size of `strays`. That buffer remembers undelivered messages after they leave `entries`, because
-    /// they may still arrive.
+    /// The maximum size of `strays`, which remembers undelivered messages after they leave `entries`, because they may
+    /// still arrive.
     var maxStrays = 65_536
 
-    /// The broker's answer to a publish.
+    /// The broker's answer to a publish. `none` means that the answer is still awaited. `unknown` means that the
+    /// message may or may not arrive, because its connection ended first or its queue was emptied.
     enum PublishOutcome: UInt8 { case none, confirmed, refused, unknown }
 
     private struct Entry {
         var outcome = PublishOutcome.none
         var isDelivered = false
-        /// When the message was confirmed, in milliseconds on a clock that runs only while a consumer is attached.
-        var since: UInt64 = 0
+        /// When the outcome was recorded, in milliseconds on a clock that runs only while a consumer is attached.
+        var settledAt: UInt64 = 0
     }
 
     private(set) var counts = DeliveryAudit.Counts()
@@ -25,7 +26,9 @@ struct DeliveryLedger: Sendable {
     private var firstNumber: UInt64 = 1
     /// The broker has answered all publishes before this number.
     private var firstUnanswered: UInt64 = 1
+    /// The highest message number that was delivered while it was in `entries`.
     private var latestDelivered: UInt64 = 0
+    /// The highest message number that was confirmed.
     private var latestConfirmed: UInt64 = 0
     /// When the last message was delivered, in milliseconds on a clock that runs only while a consumer is attached.
     private var lastDeliveryTime: UInt64 = 0
@@ -45,6 +48,7 @@ struct DeliveryLedger: Sendable {
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
     private(set) var undeliveredCount = 0
 
+    /// Starts tracking a new message, and returns its number.
     mutating func publish() -> UInt64 {
         if entries.count == maxEntries { forgetOldest() }
         entries.append(Entry())
@@ -58,21 +62,29 @@ struct DeliveryLedger: Sendable {
         lastForgottenNumber = firstNumber
         firstNumber += 1
         firstUnanswered = max(firstUnanswered, firstNumber)
+        // All strays are older than the forgotten message, so they are no longer tracked either.
         strays.removeAll()
     }
 
+    /// Records the outcome of one publish. Only the first outcome of a message counts, and messages that are no longer
+    /// tracked are ignored.
     mutating func settle(_ number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
         guard number >= firstNumber, number < nextNumber else { return }
         let index = Int(number - firstNumber)
         guard entries[offset: index].outcome == .none else { return }
         entries[offset: index].outcome = outcome
-        entries[offset: index].since = attachedTime
+        entries[offset: index].settledAt = attachedTime
         switch outcome {
         case .confirmed:
             counts.confirmed += 1
             latestConfirmed = max(latestConfirmed, number)
             if entries[offset: index].isDelivered { break }
-            if number < firstExpectedNumber { entries[offset: index].outcome = .unknown } else { undeliveredCount += 1 }
+            if number < firstExpectedNumber {
+                // The queue was emptied after this publish, so the message may never be delivered.
+                entries[offset: index].outcome = .unknown
+            } else {
+                undeliveredCount += 1
+            }
         case .refused: counts.refused += 1
         case .unknown: counts.unknown += 1
         case .none: break
@@ -80,6 +92,7 @@ struct DeliveryLedger: Sendable {
         if index == 0 { retireFinishedEntries() }
     }
 
+    /// Records the same outcome for all unanswered publishes up to and including `number`.
     mutating func settle(through number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
         while firstUnanswered < nextNumber, firstUnanswered <= number {
             let unansweredNumber = firstUnanswered
@@ -88,18 +101,26 @@ struct DeliveryLedger: Sendable {
         }
     }
 
+    /// Records a delivery, and updates `gapSince`. A number that was never published is ignored.
     mutating func receive(_ number: UInt64, isRedelivered: Bool, at attachedTime: UInt64) {
         guard number < nextNumber, number > 0 else { return }
         lastDeliveryTime = max(lastDeliveryTime, attachedTime)
-        let firstBefore = firstNumber
-        // Afterwards, restart the gap timer if the first entry has changed or the timer is not running.
-        defer {
-            if firstNumber != firstBefore || gapSince == nil {
-                let isFirstOvertaken = latestDelivered > firstNumber
-                gapSince = isFirstOvertaken ? attachedTime : nil
-            }
+        let previousFirstNumber = firstNumber
+        if number >= firstNumber {
+            receiveTracked(number, isRedelivered: isRedelivered)
+        } else {
+            receiveLate(number, isRedelivered: isRedelivered)
         }
-        guard number >= firstNumber else { return receiveLate(number, isRedelivered: isRedelivered) }
+        // While the same message is missing, its gap keeps the time at which it began.
+        let isSameGap = gapSince != nil && firstNumber == previousFirstNumber
+        if isSameGap { return }
+        let isFirstOvertaken = latestDelivered > firstNumber
+        gapSince = isFirstOvertaken ? attachedTime : nil
+    }
+
+    /// Records the delivery of a message that is in `entries`. A repeated delivery counts as a duplicate, unless it is
+    /// marked as redelivered.
+    private mutating func receiveTracked(_ number: UInt64, isRedelivered: Bool) {
         latestDelivered = max(latestDelivered, number)
         let index = Int(number - firstNumber)
         if entries[offset: index].isDelivered {
@@ -111,6 +132,8 @@ struct DeliveryLedger: Sendable {
         if index == 0 { retireFinishedEntries() }
     }
 
+    /// Records the delivery of a message that has left `entries`. The first delivery of a stray means that it is not
+    /// lost after all. Any other delivery is a duplicate, unless it is marked as redelivered or is too old to check.
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
         let index = firstStrayIndex(notBelow: number)
         let isStray = index < strays.count && strays[offset: index].number == number
@@ -144,27 +167,36 @@ struct DeliveryLedger: Sendable {
         }
     }
 
+    /// Removes the first entry. If its message was not delivered, it is remembered in `strays`; `isLost` says whether
+    /// the caller has counted it as lost.
     private mutating func retireFirst(isLost: Bool) {
-        if !entries.removeFirst().isDelivered {
+        let entry = entries.removeFirst()
+        if !entry.isDelivered {
             strays.append((number: firstNumber, isDelivered: false, isLost: isLost))
-            if strays.count > maxStrays { lastForgottenNumber = max(lastForgottenNumber, strays.removeFirst().number) }
+            if strays.count > maxStrays {
+                let oldestStray = strays.removeFirst()
+                lastForgottenNumber = max(lastForgottenNumber, oldestStray.number)
+            }
         }
         firstNumber += 1
         firstUnanswered = max(firstUnanswered, firstNumber)
     }
 
-    /// Counts overdue confirmed messages as lost: after `afterGap` if a later message was delivered, otherwise after
-    /// `afterSilence`.
+    /// Counts overdue confirmed messages as lost, oldest first. A message is overdue `afterGap` milliseconds after a
+    /// later message has overtaken it, or once nothing has been delivered for `afterSilence` milliseconds.
     mutating func countLosses(at attachedTime: UInt64, afterGap: UInt64, afterSilence: UInt64) {
         while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
             // The wait starts at the message's confirm at the earliest.
-            func waited(_ since: UInt64) -> UInt64 { attachedTime - min(attachedTime, max(since, entry.since)) }
-            let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > firstNumber
+            func waited(since start: UInt64) -> UInt64 {
+                attachedTime - min(attachedTime, max(start, entry.settledAt))
+            }
+            let isOvertaken = latestDelivered > firstNumber
+            let isOverdueAfterGap = isOvertaken && waited(since: gapSince ?? 0) >= afterGap
             // If no later message was delivered, this one may just be waiting in a long queue. It is then lost only if
             // all deliveries have stopped for `afterSilence`, and either a later message was confirmed or the audit is
             // ending (`afterSilence` is 0).
             let silenceCounts = latestConfirmed > firstNumber || afterSilence == 0
-            let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
+            let isOverdueAfterSilence = waited(since: lastDeliveryTime) >= afterSilence && silenceCounts
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
             undeliveredCount -= 1

@@ -3,6 +3,7 @@ internal import Synchronization
 /// The beat: the interval at which the demo's publishers send their due messages. Each beat wakes all nodes and makes
 /// them sync their journals, so this interval determines the demo's CPU and disk load.
 final class DemoBeat: Sendable {
+    /// The usual interval.
     static let calm: Duration = .milliseconds(200)
     /// The interval while the timeline is shown: short enough that each of its 10 ms buckets contains confirms.
     private static let quick: Duration = .milliseconds(10)
@@ -13,6 +14,7 @@ final class DemoBeat: Sendable {
     private let state = Mutex((isWatched: false, quickUntil: ContinuousClock.now))
     private let throttle = Mutex(DemoThrottle())
 
+    /// The current time between two beats. It is short while the timeline is shown, and grows under overload.
     var interval: Duration {
         let isQuick = state.withLock { $0.isWatched || .now < $0.quickUntil }
         return (isQuick ? Self.quick : Self.calm) * slowdown
@@ -22,6 +24,7 @@ final class DemoBeat: Sendable {
     /// the same, so the rate drops by this factor.
     var slowdown: Int { throttle.withLock { $0.slowdown } }
 
+    /// Records a measured delay, from which ``adapt()`` decides whether the machine is overloaded.
     func record(_ delay: DemoThrottle.Delay, _ duration: Duration) { throttle.withLock { $0.record(delay, duration) } }
 
     /// Adapts the beat to the recorded delays until the task is cancelled.
@@ -29,6 +32,8 @@ final class DemoBeat: Sendable {
         while (try? await Task.sleep(for: DemoThrottle.period)) != nil { throttle.withLock { $0.endPeriod() } }
     }
 
+    /// Records whether the timeline of confirms is on the screen. After it is hidden, the beat stays quick for
+    /// `quickLinger`.
     func set(isWatched: Bool) {
         state.withLock { state in
             if state.isWatched { state.quickUntil = .now + Self.quickLinger }

@@ -30,12 +30,13 @@ struct DemoConsumer: Sendable {
     func run(_ channel: ClientChannel, on eventLoop: any EventLoop, _ ending: DemoLine.Ending) async throws {
         let unacked = NIOLoopBoundBox.makeBoxSendingValue(UnackedDeliveries(self, on: eventLoop), eventLoop: eventLoop)
         channel.onLoop { unacked.value.attach(to: $0) }
-        let prefetch = if case .stuck(let held)? = repairs.trouble(of: flow) { held } else { flow.prefetch }
+        var prefetch = flow.prefetch
+        if case .stuck(let stuckPrefetch)? = repairs.trouble(of: flow) { prefetch = stuckPrefetch }
         if prefetch > 0 { try await channel.call(BasicQos(prefetchCount: prefetch)) }
         try await subscribe(on: channel)
         _ = ledger.updateAudit(of: flow.queue) { $0.attached(at: DeliveryAudits.now) }
         defer { _ = ledger.updateAudit(of: flow.queue) { $0.detached(at: DeliveryAudits.now) } }
-        channel.onLoop { unacked.value.tick($0) }
+        channel.onLoop { unacked.value.acknowledgePeriodically($0) }
         do {
             try await ending.wait()
         } catch {
@@ -94,8 +95,9 @@ struct DemoConsumer: Sendable {
         private let beat: DemoBeat
         private let mark: UInt32
         private var heldTags: [UInt64] = []
-        /// The number of deliveries that were already held at the last tick. The next tick acknowledges them.
+        /// The number of deliveries that were already held at the last round of acks. The next round acknowledges them.
         private var dueCount = 0
+        /// The rate of acks while the consumer is slow; nil if its flow is never slow.
         private var pace: DemoPace?
         private var isStopped = false
 
@@ -111,6 +113,8 @@ struct DemoConsumer: Sendable {
             }
         }
 
+        /// Starts receiving the channel's deliveries. A flawed order is rejected at once, and any other delivery is
+        /// held for a later ack.
         func attach(to channel: ClientChannel) {
             channel.onDelivery = { [unowned channel] delivery in
                 if let flaw = self.receive(delivery) {
@@ -123,6 +127,7 @@ struct DemoConsumer: Sendable {
 
         /// Records a delivery. Returns the flaw for which the order must be rejected, or nil to acknowledge it.
         private func receive(_ delivery: ClientChannel.Delivery) -> DemoFlaw? {
+            // Messages from another run or another queue are acknowledged without being audited.
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
             // A dead letter that the user has sent back is not a duplicate.
             let isSentBack = delivery.message.wasDeadLettered
@@ -131,13 +136,16 @@ struct DemoConsumer: Sendable {
                     message.number, from: message.publisher, isRedelivered: delivery.isRedelivered || isSentBack,
                     at: DeliveryAudits.now)
             }
+            // An order that was sent back now succeeds. Only flows with a dead-letter exchange have flawed orders.
             guard !isSentBack, flow.deadLetterExchange != nil else { return nil }
             return DemoFlaw(order: message.number)
         }
 
         func stopAcknowledging() { isStopped = true }
 
-        func tick(_ channel: ClientChannel) {
+        /// Acknowledges the deliveries that were already held at the previous call, and schedules the next call. A slow
+        /// consumer acknowledges as many as its pace allows instead, and a stuck one acknowledges none.
+        func acknowledgePeriodically(_ channel: ClientChannel) {
             guard !isStopped else { return }
             switch repairs.trouble(of: flow) {
             case .slow?:
@@ -151,8 +159,8 @@ struct DemoConsumer: Sendable {
                 heldTags.removeFirst(dueCount)
             }
             dueCount = heldTags.count
-            let unacked = NIOLoopBound(self, eventLoop: eventLoop)
-            channel.onLoop(atNextMultipleOf: DemoBeat.calm) { unacked.value.tick($0) }
+            let boundSelf = NIOLoopBound(self, eventLoop: eventLoop)
+            channel.onLoop(atNextMultipleOf: DemoBeat.calm) { boundSelf.value.acknowledgePeriodically($0) }
         }
     }
 }
@@ -162,5 +170,6 @@ extension ClientMessage {
     /// one.
     private static let minDeathBytes = 80
 
+    /// Whether the message has an `x-death` header. This searches the raw content header instead of decoding it.
     fileprivate var wasDeadLettered: Bool { header.count > Self.minDeathBytes && header.contains("x-death".utf8) }
 }

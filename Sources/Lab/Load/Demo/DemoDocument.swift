@@ -8,11 +8,15 @@ enum DemoDocument: Sendable {
     /// A publisher cycles through this many prebuilt bodies, so that each publish only has to fill in the id.
     private static let variantCount = 31
     private static let customers = ["Ada", "Bruno", "Chen", "Dara", "Emeka", "Freya", "Goran"]
+    /// The name of each item, and its price in cents.
     private static let goods = [("teapot", 2450), ("mug", 890), ("green tea", 620), ("kettle", 3900), ("honey", 540)]
 
     /// The bodies that a publisher cycles through. Each begins with a placeholder for the id, see ``DemoMessage``.
     func bodies(with flaw: DemoFlaw? = nil) -> [[UInt8]] {
-        (0..<Self.variantCount).map { Array((DemoMessage.blank + "," + members($0, flaw) + "}").utf8) }
+        (0..<Self.variantCount).map { variant in
+            let json: String = DemoMessage.blank + "," + jsonMembers(variant: variant, flaw: flaw) + "}"
+            return Array(json.utf8)
+        }
     }
 
     /// The properties of a service's messages.
@@ -20,7 +24,9 @@ enum DemoDocument: Sendable {
         BasicProperties(contentType: "application/json", deliveryMode: 2, appID: service.name)
     }
 
-    private func members(_ variant: Int, _ flaw: DemoFlaw?) -> String {
+    /// The JSON members that follow the id, without braces. `variant` selects the customer, the item and the quantity.
+    /// A flaw appears as an order's status.
+    private func jsonMembers(variant: Int, flaw: DemoFlaw?) -> String {
         let name = Self.customers[variant % Self.customers.count]
         let (item, cents) = Self.goods[variant % Self.goods.count]
         let count = 1 + variant % 3
@@ -53,6 +59,7 @@ enum DemoFlaw: String, CaseIterable, Sendable {
 
     /// The flaw of a publisher's order with this number; nil for a valid order.
     init?(order number: UInt64) {
+        // Every 13th order is flawed, and a quarter of those are out of stock.
         guard number <= Self.lastFlawed, number.isMultiple(of: 13) else { return nil }
         self = number.isMultiple(of: 4) ? .outOfStock : .unpaid
     }

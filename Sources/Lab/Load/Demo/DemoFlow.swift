@@ -24,8 +24,9 @@ struct DemoFlow: Sendable {
     let maxLength: Int32
     /// Whether the full queue drops its oldest message. Otherwise it refuses new ones.
     var dropsOldest = false
-    /// Exchange and routing key of its publishes; by default the default exchange and the queue's name.
+    /// The exchange that the flow publishes to; empty for the default exchange.
     var exchange = ""
+    /// The routing key of its publishes, or nil to use the queue's name.
     var key: String?
     /// The queue's dead-letter exchange. Only flows that have one publish orders with a ``DemoFlaw``.
     var deadLetterExchange: String?
@@ -35,7 +36,7 @@ struct DemoFlow: Sendable {
     var publishers: [DemoService] = []
     var consumers: [DemoService] = []
     var consumerTag = ""
-    /// The prefetch of each consumer, or 0 for no limit. With a lower default, consumers would fall behind on a busy
+    /// The prefetch of each consumer, or 0 for no limit. The default is high, so that consumers keep up on a busy
     /// machine.
     var prefetch: UInt16 = 300
     var trouble: Trouble?
@@ -50,8 +51,8 @@ struct DemoFlow: Sendable {
     /// The flows of the shop. The two queues with a slow or stuck consumer fill up within a minute. The other queues'
     /// limits are high enough to hold the backlog that builds up while a consumer fails over from an unresponsive node.
     ///
-    /// The consumer of a classic queue prefers the queue's home node, because only there is a consumer listed with its
-    /// connection's name.
+    /// The consumer of a classic queue prefers the queue's home node, because the broker lists a consumer with its
+    /// connection's name only if the consumer is on that node.
     static let all = [
         DemoFlow(
             queue: "orders.eu", kind: .quorum, home: 1, maxLength: 20_000, exchange: "orders", key: "order.eu.new",

@@ -21,14 +21,20 @@ struct DemoLine: Sendable {
     /// Like ``Work``, but returns true if no further channel is needed.
     private typealias ChannelUse = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Bool
 
-    /// How a connection ended: `done` if no further channel is needed, `useful` if a channel lasted for `usefulSpan`,
-    /// and otherwise `useless`.
-    private enum Outcome { case done, useful, useless }
+    /// How the use of a connection ended.
+    private enum Outcome {
+        /// No further channel is needed.
+        case done
+        /// A channel lasted for `minWorkingTime`, so the next attempt starts with the preferred node again.
+        case worked
+        /// The node was unreachable or no channel lasted, so the next attempt uses the next node.
+        case failed
+    }
 
     /// Opens channels and uses them until the task is cancelled. `use` receives each channel, its event loop, and an
     /// `Ending` to wait for. When it returns or throws, it is called again with a new channel.
     func runRepeatedly(_ use: Work) async {
-        await run { channel, eventLoop, ending in
+        await connectUntilDone { channel, eventLoop, ending in
             try await use(channel, eventLoop, ending)
             return false  // Another channel is always needed.
         }
@@ -36,17 +42,19 @@ struct DemoLine: Sendable {
 
     /// Opens channels until `use` has succeeded on one of them, or the task is cancelled.
     func once(_ use: @Sendable (ClientChannel) async throws -> Void) async {
-        await run { channel, _, _ in
+        await connectUntilDone { channel, _, _ in
             try await use(channel)
             return true  // No further channel is needed.
         }
     }
 
-    private func run(_ use: ChannelUse) async {
+    /// Connects to the preferred node, and to the next node after each failure, until `use` returns true or the task is
+    /// cancelled. The pauses grow with the number of failures in a row.
+    private func connectUntilDone(_ use: ChannelUse) async {
         var attempt = 0
         while !Task.isCancelled {
             let uri = uris[(service.node + attempt) % uris.count]
-            var outcome = Outcome.useless
+            var outcome = Outcome.failed
             // If the node does not answer, the loop goes on with the next one.
             if let connection = try? await ClientConnection.open(
                 uri, on: group, heartbeatSeconds: Self.heartbeatSeconds,
@@ -56,17 +64,18 @@ struct DemoLine: Sendable {
                 await connection.abort()
             }
             if outcome == .done { return }
-            if outcome == .useful { attempt = 0 }
-            await Self.pause(attempt)
-            if outcome == .useless { attempt += 1 }
+            if outcome == .worked { attempt = 0 }
+            await Self.pause(afterAttempt: attempt)
+            if outcome == .failed { attempt += 1 }
         }
     }
 
-    /// Uses channels of a connection until the connection ends.
+    /// Passes one new channel after another to `use`, until it returns true, the connection ends or the task is
+    /// cancelled.
     private func runChannels(
         of connection: ClientConnection, _ use: ChannelUse
     ) async -> Outcome {
-        var outcome = Outcome.useless
+        var outcome = Outcome.failed
         var attempt = 0
         while !Task.isCancelled, let channel = try? await connection.openChannel() {
             let begin = ContinuousClock.now
@@ -77,26 +86,27 @@ struct DemoLine: Sendable {
                 // The error may affect only this channel, for example if its queue is gone, so open another channel. If
                 // the whole connection has ended, opening the channel fails and ends the loop.
             }
-            if ContinuousClock.now - begin > Self.usefulSpan {
+            if ContinuousClock.now - begin > Self.minWorkingTime {
                 attempt = 0
-                outcome = .useful
+                outcome = .worked
             }
-            await Self.pause(attempt)
+            await Self.pause(afterAttempt: attempt)
             attempt += 1
         }
         return outcome
     }
 
     /// A channel that lasts this long counts as working, so the next reconnect starts with the preferred node again.
-    private static let usefulSpan = Duration.seconds(1)
+    private static let minWorkingTime = Duration.seconds(1)
 
-    private static func pause(_ attempt: Int) async {
+    private static func pause(afterAttempt attempt: Int) async {
         // If the task is cancelled, the sleep ends at once, and so does the loop.
         try? await Task.sleep(for: pauses[min(attempt, pauses.count - 1)])
     }
 
     /// Waits for a channel to end, or for its consumer to be cancelled.
     struct Ending: Sendable {
+        /// Yields at most one element: the error that ended the channel, or nil if the broker cancelled the consumer.
         private let ends: AsyncStream<ClientError?>
         private let continuation: AsyncStream<ClientError?>.Continuation
 

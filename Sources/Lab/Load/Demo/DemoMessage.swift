@@ -9,6 +9,7 @@ struct DemoMessage: Hashable {
 
     /// The beginning of a body before its id is written.
     static let blank = #"{"id":"00000000-00-000000000000""#
+    /// The byte offsets of the three fields in ``blank``.
     private static let digitRanges = (mark: 7..<15, publisher: 16..<18, number: 19..<31)
     /// The offsets and values of the bytes before and between the digits, which are the same in every message.
     private static let fixedBytes = blank.utf8.dropLast().enumerated().filter { $0.element != UInt8(ascii: "0") }
@@ -20,11 +21,12 @@ struct DemoMessage: Hashable {
         Self.write(number, to: &body, Self.digitRanges.number, base: 10)
     }
 
+    /// Writes `value` as ASCII digits with leading zeros into the bytes at `digitRange`. `base` is 10 or 16.
     private static func write(_ value: UInt64, to body: inout [UInt8], _ digitRange: Range<Int>, base: UInt64) {
         var rest = value
-        for place in digitRange.reversed() {
+        for offset in digitRange.reversed() {
             let digit = UInt8(rest % base)
-            body[place] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+            body[offset] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
             rest /= base
         }
     }
@@ -42,13 +44,15 @@ extension DemoMessage {
         self.init(mark: UInt32(truncatingIfNeeded: mark), publisher: Int(publisher), number: number)
     }
 
+    /// Parses the ASCII digits at `digitRange` as a number. Returns nil if a byte is not a digit in `base`, which is 10
+    /// or 16.
     private static func read(_ body: UnsafeRawBufferPointer, _ digitRange: Range<Int>, base: UInt64) -> UInt64? {
         var value: UInt64 = 0
-        for place in digitRange {
+        for offset in digitRange {
             let digit: UInt8
-            switch body[place] {
-            case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = body[place] - UInt8(ascii: "0")
-            case UInt8(ascii: "a")...UInt8(ascii: "f"): digit = body[place] - UInt8(ascii: "a") + 10
+            switch body[offset] {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = body[offset] - UInt8(ascii: "0")
+            case UInt8(ascii: "a")...UInt8(ascii: "f"): digit = body[offset] - UInt8(ascii: "a") + 10
             default: return nil
             }
             guard digit < base else { return nil }

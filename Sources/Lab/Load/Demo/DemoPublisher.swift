@@ -37,6 +37,7 @@ struct DemoPublisher: Sendable {
         await end(session, on: channel)
     }
 
+    /// Detaches the session on the channel's event loop, and waits until that has happened.
     private func end(_ session: NIOLoopBoundBox<Session>, on channel: ClientChannel) async {
         await withCheckedContinuation { continuation in
             channel.onLoop { channel in
@@ -58,8 +59,8 @@ struct DemoPublisher: Sendable {
         private var bodies: [[UInt8]]
         private let flawedBodies: [DemoFlaw: [[UInt8]]]
         private var pace: DemoPace
-        /// The offset from this channel's delivery tags to message numbers: message number = `numberOffset` + delivery
-        /// tag.
+        /// Added to a delivery tag, this gives the message's number. Tags restart on each channel, while the numbers of
+        /// an audited flow continue. Nil until the first publish.
         private var numberOffset: UInt64?
         private var lastPublishedTag: UInt64 = 0
         /// All publishes up to this delivery tag are settled.
@@ -79,9 +80,11 @@ struct DemoPublisher: Sendable {
             beat = owner.beat
             mark = ledger.mark(of: flow.queue)
             bodies = flow.document.bodies()
+            // Only a flow with a dead-letter exchange publishes flawed orders.
             let flaws = flow.deadLetterExchange == nil ? [] : DemoFlaw.allCases
             flawedBodies = Dictionary(uniqueKeysWithValues: flaws.map { ($0, owner.flow.document.bodies(with: $0)) })
-            pace = DemoPace(perSecond: flow.perSecond * owner.rate / Double(flow.publishers.count), flow.rhythm)
+            let ratePerPublisher = flow.perSecond * owner.rate / Double(flow.publishers.count)
+            pace = DemoPace(perSecond: ratePerPublisher, flow.rhythm)
             template = PublishTemplate(
                 exchange: flow.exchange, routingKey: flow.key ?? flow.queue, mandatory: true,
                 properties: DemoDocument.properties(of: flow.publishers[publisher]))
@@ -89,7 +92,7 @@ struct DemoPublisher: Sendable {
 
         func attach(to channel: ClientChannel) {
             channel.onConfirm = { tag, isMultiple, isAck in
-                self.confirmed(tag, isMultiple: isMultiple, isAck: isAck)
+                self.recordConfirm(tag, isMultiple: isMultiple, isAck: isAck)
             }
             channel.onReturn = { self.handleReturn($0.body) }
         }
@@ -100,10 +103,12 @@ struct DemoPublisher: Sendable {
             channel.onReturn = nil
         }
 
+        /// Publishes the messages that are due, and schedules the next tick. Messages that become due during a commit
+        /// are skipped.
         func tick(_ channel: ClientChannel) {
             guard !isOver else { return }
             let due = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
-            if !isCommitting { publish(due, channel) }
+            if !isCommitting { publish(upTo: due, on: channel) }
             let session = NIOLoopBound(self, eventLoop: eventLoop)
             channel.onLoop(atNextMultipleOf: interval) { session.value.tick($0) }
         }
@@ -112,12 +117,15 @@ struct DemoPublisher: Sendable {
         /// because each commit waits for the disk.
         private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
-        private func publish(_ dueCount: Int, _ channel: ClientChannel) {
+        /// Publishes as many of the due messages as the window of unconfirmed publishes and the socket allow, and skips
+        /// the rest. In a flow with transactions, it then commits them.
+        private func publish(upTo dueCount: Int, on channel: ClientChannel) {
             let unconfirmed = lastPublishedTag - lastSettledTag - UInt64(settledOutOfOrder.count)
             let freeSlots = DemoPublisher.window - min(unconfirmed, DemoPublisher.window)
             var lastNumber: UInt64?
             for _ in 0..<min(dueCount, Int(freeSlots)) where channel.isWritable {
                 lastPublishedTag += 1
+                // The audit numbers the messages. A flow without an audit uses the delivery tag instead.
                 let number = ledger.updateAudit(of: flow.queue) { $0.published(by: publisher) } ?? lastPublishedTag
                 if numberOffset == nil { numberOffset = number - 1 }
                 send(number, on: channel)
@@ -128,6 +136,7 @@ struct DemoPublisher: Sendable {
             commit(through: lastNumber, on: channel)
         }
 
+        /// Commits the open transaction. The broker's reply counts as a confirm for all messages up to `lastNumber`.
         private func commit(through lastNumber: UInt64, on channel: ClientChannel) {
             isCommitting = true
             channel.ask(TxCommit()) { [self] reply in
@@ -138,16 +147,18 @@ struct DemoPublisher: Sendable {
             }
         }
 
+        /// Publishes one message with a prebuilt body. If the order with this number has a flaw and the flow uses
+        /// flaws, the body is a flawed one.
         private func send(_ number: UInt64, on channel: ClientChannel) {
-            func send(_ body: inout [UInt8]) {
+            func writeIDAndPublish(_ body: inout [UInt8]) {
                 DemoMessage(mark: mark, publisher: publisher, number: number).write(to: &body)
                 body.withUnsafeBytes { channel.publish(template, body: $0) }
             }
             let variant = Int(number % UInt64(bodies.count))
             if let flaw = DemoFlaw(order: number), var body = flawedBodies[flaw]?[variant] {
-                send(&body)
+                writeIDAndPublish(&body)
             } else {
-                send(&bodies[variant])
+                writeIDAndPublish(&bodies[variant])
             }
         }
 
@@ -157,7 +168,9 @@ struct DemoPublisher: Sendable {
             }
         }
 
-        private func confirmed(_ tag: UInt64, isMultiple: Bool, isAck: Bool) {
+        /// Called for each `basic.ack` and `basic.nack`. It reports the delay of the timed publish to the beat, makes
+        /// room in the window, and records the outcome in the audit.
+        private func recordConfirm(_ tag: UInt64, isMultiple: Bool, isAck: Bool) {
             guard let numberOffset else { return }
             if let timedPublish, tag >= timedPublish.tag {
                 beat.record(.confirm, .now - timedPublish.sentAt)
@@ -191,7 +204,9 @@ struct DemoPublisher: Sendable {
 struct DemoPace {
     private let perSecond: Double
     private let rhythm: DemoRhythm
+    /// The fraction of a message that was left over at the last call.
     private var owedMessages = 0.0
+    /// The time that has been paced so far, which determines the position in the rhythm.
     private var seconds = 0.0
     private var lastCallTime: UInt64?
 
@@ -210,10 +225,10 @@ struct DemoPace {
     mutating func due(at now: UInt64, slowdown: Int) -> Int {
         defer { lastCallTime = now }
         guard let lastCallTime else { return 0 }
-        let elapsed = Double(now - min(now, lastCallTime)) / Double(slowdown)
-        let step = min(elapsed, Self.maxCatchUp) / 1000
-        seconds += step
-        owedMessages += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: Self.jitter)
+        let elapsedMilliseconds = Double(now - min(now, lastCallTime)) / Double(slowdown)
+        let stepSeconds = min(elapsedMilliseconds, Self.maxCatchUp) / 1000
+        seconds += stepSeconds
+        owedMessages += perSecond * rhythm.factor(at: seconds) * stepSeconds * Double.random(in: Self.jitter)
         let count = owedMessages.rounded(.down)
         owedMessages -= count
         return Int(count)

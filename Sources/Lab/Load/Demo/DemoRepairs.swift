@@ -11,14 +11,20 @@ final class DemoRepairs: Sendable {
 
     private let conversion = Mutex<(queue: String, began: ContinuousClock.Instant)?>(nil)
 
-    func converting(_ queue: String?) { conversion.withLock { $0 = queue.map { ($0, .now) } } }
+    /// Records that the conversion of `queue` begins now. Nil means that the conversion has ended.
+    func setConvertingQueue(_ queue: String?) {
+        conversion.withLock { current in
+            current = queue.map { name in (queue: name, began: ContinuousClock.now) }
+        }
+    }
 
-    /// Whether the conversion of a flow's queue began at least `time` ago.
+    /// Whether a flow's queue is being converted, and has been for at least `time`.
     func isConverting(_ flow: DemoFlow, for time: Duration) -> Bool {
         guard let conversion = conversion.withLock({ $0 }) else { return false }
         return conversion.queue == flow.queue && .now - conversion.began >= time
     }
 
+    /// Ends the flow's lasting fault. A recurring one, ``DemoFlow/episode``, is not affected.
     func repair(_ flow: DemoFlow) { _ = repairedQueues.withLock { $0.insert(flow.queue) } }
 
     /// Returns the fault that a flow's consumer has at `now`, or nil if it works normally.

@@ -20,8 +20,8 @@ struct DemoThrottle {
     /// The largest slowdown factor. Publishers then still send more than once a second, so the console's diagnosis does
     /// not report them as stopped.
     private static let maxSlowdown = 4
-    /// The traffic is doubled again only if the delays are at most this fraction of their limits, so that they have
-    /// room to double too.
+    /// A period is quiet if its delays are at most this fraction of their limits. The delays then have room to double
+    /// when the traffic does.
     private static let maxLoadToRecover = 0.5
     /// How many slow periods in a row cause a slowdown. Two are not enough, because the loss of a node and its return
     /// can make two periods slow.
@@ -41,13 +41,14 @@ struct DemoThrottle {
         loads[delay] = max(loads[delay] ?? 0, duration / delay.limit)
     }
 
-    /// Halves the traffic if the broker or the screen stays behind, and doubles it once both have time to spare.
+    /// Ends a measuring period. Halves the traffic after several periods in a row with a delay above its limit, and
+    /// doubles it again after several quiet periods.
     mutating func endPeriod() {
         // Until a confirm has arrived, the broker's delay is unknown, so extend the period.
-        guard loads[.confirm] != nil, let load = loads.values.max() else { return }
+        guard loads[.confirm] != nil, let worstLoad = loads.values.max() else { return }
         loads = [:]
-        slowPeriods = load > 1 ? slowPeriods + 1 : 0
-        quietPeriods = load <= Self.maxLoadToRecover ? quietPeriods + 1 : 0
+        slowPeriods = worstLoad > 1 ? slowPeriods + 1 : 0
+        quietPeriods = worstLoad <= Self.maxLoadToRecover ? quietPeriods + 1 : 0
         if slowPeriods >= Self.periodsToSlowDown {
             slowdown = min(slowdown * 2, Self.maxSlowdown)
         } else if quietPeriods == Self.periodsToRecover {

@@ -15,19 +15,22 @@ struct DemoTopology: Sendable {
     func declareAll() async -> [String] {
         var conflicts: [String] = []
         for flow in DemoFlow.all {
-            // A quorum queue is no conflict, because the user may have converted the queue in an earlier run.
+            guard let errorText = await conflict(declaring: flow) else { continue }
+            // The user may have converted the queue to a quorum queue in an earlier run, which is not a conflict.
             var quorumFlow = flow
             quorumFlow.kind = .quorum
-            guard let errorText = await conflict(declaring: flow) else { continue }
             let isQuorumQueue = await conflict(declaring: quorumFlow) == nil
             if !isQuorumQueue { conflicts.append(errorText) }
         }
         return conflicts
     }
 
+    /// Declares a flow's objects, preferably through its home node. Returns the broker's error text if one of them
+    /// exists with different settings, and otherwise nil.
     private func conflict(declaring flow: DemoFlow) async -> String? {
         let conflict = Mutex<String?>(nil)
-        await DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group).once { channel in
+        let line = DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group)
+        await line.once { channel in
             do {
                 try await declare(flow, on: channel)
             } catch ClientError.refused(ReplyCode.preconditionFailed.rawValue, let text) {

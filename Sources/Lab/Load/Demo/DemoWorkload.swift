@@ -60,11 +60,11 @@ package struct DemoWorkload: Sendable {
     }
 
     /// Reports that the conversion of a queue to a quorum queue has started or ended. The queue's clients pause in
-    /// between.
+    /// between. A conversion also repairs the queue's slow or stuck consumer.
     package func converting(_ queue: QueueID, isRunning: Bool) {
         guard queue.vhost == "/", let flow = DemoFlow.all.first(where: { $0.queue == queue.name }) else { return }
         repairs.repair(flow)
-        repairs.converting(isRunning ? flow.queue : nil)
+        repairs.setConvertingQueue(isRunning ? flow.queue : nil)
     }
 
     /// Reports whether the timeline of confirms is on the screen. While it is, the publishers send smaller batches
@@ -74,7 +74,7 @@ package struct DemoWorkload: Sendable {
     /// Reports how long the console took to draw a frame. The traffic slows down while frames or confirms are slow.
     package func frameDrawn(in duration: Duration) { beat.record(.frame, duration) }
 
-    /// Time between two checks for missing messages.
+    /// The time between two checks for missing messages, and between two checks for a conversion.
     private static let checkInterval = Duration.milliseconds(250)
 
     /// Declares the demo's exchanges and queues on a broker that may already have some of them. Returns the broker's
@@ -86,7 +86,8 @@ package struct DemoWorkload: Sendable {
     /// Declares the demo's queues and runs its traffic until the task is cancelled.
     package func run() async { await run(until: nil, draining: .zero) }
 
-    /// Runs until `end` returns. Then it stops publishing and waits for undelivered messages, at most for `draining`.
+    /// Declares the demo's queues and runs its traffic until `end` returns. Then it stops publishing and waits for
+    /// undelivered messages, at most for `draining`. If `end` is nil, it runs until the task is cancelled.
     package func run(until end: (@Sendable () async -> Void)?, draining: Duration) async {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let topology = DemoTopology(uris: uris, group: group)
@@ -111,6 +112,7 @@ package struct DemoWorkload: Sendable {
         try? await group.shutdownGracefully()
     }
 
+    /// Runs the consumers of all flows, and the check for lost messages, until the task is cancelled.
     private func consume(_ topology: DemoTopology) async {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
@@ -136,6 +138,7 @@ package struct DemoWorkload: Sendable {
         }
     }
 
+    /// Runs all publishers, and adapts their beat to the load of the machine, until the task is cancelled.
     private func publish(_ group: any EventLoopGroup) async {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
@@ -158,18 +161,18 @@ package struct DemoWorkload: Sendable {
     private func serve(_ flow: DemoFlow, stoppingAfter delay: Duration, _ client: @escaping @Sendable () async -> Void)
         async
     {
-        func wait(whileConverting: Bool) async {
-            while !Task.isCancelled, repairs.isConverting(flow, for: delay) == whileConverting {
+        func waitUntil(isConverting: Bool) async {
+            while !Task.isCancelled, repairs.isConverting(flow, for: delay) != isConverting {
                 try? await Task.sleep(for: Self.checkInterval)
             }
         }
         while !Task.isCancelled {
             await withTaskGroup(of: Void.self) { tasks in
                 tasks.addTask(operation: client)
-                await wait(whileConverting: false)
+                await waitUntil(isConverting: true)
                 tasks.cancelAll()
             }
-            await wait(whileConverting: true)
+            await waitUntil(isConverting: false)
         }
     }
 
@@ -197,10 +200,12 @@ package struct DemoWorkload: Sendable {
             }
         }
         defer { ticking.cancel() }
+        // This call changes nothing, but it throws if the channel had already ended, which `ending` would not report.
         try await channel.call(BasicQos())
         try await ending.wait()
     }
 
+    /// Waits at most `span` for all confirmed messages to be delivered, and then counts the missing ones as lost.
     private func drain(for span: Duration) async {
         let end = ContinuousClock.now + span
         // Also wait for messages that were counted as lost, because they may only be late.

@@ -84,11 +84,12 @@ private final class ConsumerSession {
         self.totals = totals
     }
 
+    /// Installs the channel's callbacks, and starts the rate limit if the plan has one.
     func attach() {
         // The references are weak, because a failed round releases its consumers while their connections are still
         // closing.
-        channel.onDelivery = { [weak self] in self?.handle($0) }
-        channel.onBatchEnd = { [weak self] in self?.batchEnded() }
+        channel.onDelivery = { [weak self] in self?.recordDelivery($0) }
+        channel.onBatchEnd = { [weak self] in self?.addReadToTotals() }
         channel.onEnd = { [totals] error in totals.failure.withLock { $0 = $0 ?? error } }
         if plan.consumeRate > 0 {
             limiter = RateLimiter(
@@ -97,12 +98,14 @@ private final class ConsumerSession {
         }
     }
 
+    /// Removes the rate limit, and sends the acks that it has held back.
     func liftRate() {
         limiter = nil
         acknowledge()
     }
 
-    private func handle(_ delivery: ClientChannel.Delivery) {
+    /// Counts a delivery, records its latency from the publish time in its body, and acknowledges once a batch is full.
+    private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         // Read the clock once for all deliveries of one socket read.
         if readTime == 0 { readTime = DispatchTime.now().uptimeNanoseconds }
         if delivery.body.count >= LoadPlan.timestampBytes {
@@ -110,6 +113,7 @@ private final class ConsumerSession {
             latency.record(nanoseconds: readTime > publishTime ? readTime - publishTime : 0)
         }
         uncountedDeliveries += 1
+        // An ack batch of 0 means automatic acknowledgement.
         guard plan.ackBatch > 0 else { return }
         received += 1
         if received - acknowledged >= UInt64(plan.ackBatch) { acknowledge() }
@@ -151,7 +155,9 @@ private final class ConsumerSession {
         }
     }
 
-    private func batchEnded() {
+    /// Called after each socket read. It adds the deliveries of that read to the shared totals, so that the atomic
+    /// values are not updated for every message.
+    private func addReadToTotals() {
         guard uncountedDeliveries > 0 else { return }
         totals.consumed.add(uncountedDeliveries, ordering: .relaxed)
         totals.lastEvent.store(readTime, ordering: .relaxed)

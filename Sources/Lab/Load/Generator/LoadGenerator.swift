@@ -33,7 +33,7 @@ package struct LoadGenerator: Sendable {
         let publishing = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let consuming = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         do {
-            let report = try await run(publishing, consuming, progress)
+            let report = try await runRound(publishing: publishing, consuming: consuming, progress: progress)
             try await publishing.shutdownGracefully()
             try await consuming.shutdownGracefully()
             return report
@@ -44,9 +44,11 @@ package struct LoadGenerator: Sendable {
         }
     }
 
-    private func run(
-        _ publishing: any EventLoopGroup, _ consuming: any EventLoopGroup,
-        _ progress: @escaping @Sendable (LoadProgress) -> Void
+    /// Declares the queues, runs the round, and deletes the queues again, even after an error. The publishers and the
+    /// consumers each use their own event loop group.
+    private func runRound(
+        publishing: any EventLoopGroup, consuming: any EventLoopGroup,
+        progress: @escaping @Sendable (LoadProgress) -> Void
     ) async throws -> LoadReport {
         progress(LoadProgress(.preparing))
         let queues = LoadQueues(plan: plan, prefix: prefix)
@@ -54,7 +56,8 @@ package struct LoadGenerator: Sendable {
         let result: Result<LoadReport, any Error>
         do {
             try await queues.declare(on: control)
-            let round = try await prepare(queues, control.product, publishing, consuming)
+            let round = try await prepare(
+                queues, product: control.product, publishing: publishing, consuming: consuming)
             result = .success(try await round.run(progress: progress, every: progressInterval))
         } catch {
             result = .failure(error)
@@ -68,7 +71,7 @@ package struct LoadGenerator: Sendable {
 
     /// Opens all connections and starts the consumers, so that publishing can begin.
     private func prepare(
-        _ queues: LoadQueues, _ product: String, _ publishing: any EventLoopGroup, _ consuming: any EventLoopGroup
+        _ queues: LoadQueues, product: String, publishing: any EventLoopGroup, consuming: any EventLoopGroup
     ) async throws -> LoadRound {
         var round = LoadRound(plan: plan, broker: uri.description, product: product, serverProcess: serverProcess)
         for number in 0..<plan.consumers {
@@ -101,6 +104,7 @@ package struct LoadGenerator: Sendable {
         return channel
     }
 
+    /// Subscribes the consumer with the index `number` to its share of the queues.
     private func startConsumer(_ number: Int, of queues: LoadQueues, on connection: ClientConnection) async throws
         -> LoadConsumer
     {

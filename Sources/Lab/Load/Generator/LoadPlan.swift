@@ -57,7 +57,8 @@ package struct LoadPlan: Hashable, Sendable, Codable {
         where rate != 0 && !Self.rates.contains(rate) {
             return "\(name): use 0.01 to 10000000 messages per second, or 0 for no limit, not \(rate)"
         }
-        if consumeRate > 0, ackBatch == 0 || prefetch == 0 {
+        let canHoldBackDeliveries = ackBatch != 0 && prefetch != 0
+        if consumeRate > 0, !canHoldBackDeliveries {
             return "a consume rate requires an ack batch and a prefetch; otherwise the broker sends at full speed"
         }
         if !(0.1...86_400).contains(seconds) { return "duration: use 0.1 to 86400 seconds, not \(seconds)" }

@@ -84,10 +84,12 @@ private final class PublisherSession {
     private let templates: [PublishTemplate]
     private var nextTemplate: Int
     private let body: UnsafeMutableRawBufferPointer
+    /// The most messages in one burst, given the size of their bodies.
     private let burst: Int
     private var limiter: RateLimiter?
     private var isStopped = false
     private var isScheduled = false
+    /// All publishes up to this delivery tag are confirmed or nacked.
     private var confirmedUpTo: UInt64 = 0
     /// The delivery tags above `confirmedUpTo` that were confirmed out of order.
     private var confirmedOutOfOrder: Set<UInt64> = []
@@ -121,34 +123,40 @@ private final class PublisherSession {
     private var published: UInt64 { totals.published.load(ordering: .relaxed) }
     private var failure: ClientError? { totals.failure.withLock { $0 } }
 
+    /// Installs the channel's callbacks, starts the rate limit if the plan has one, and sends the first messages.
     func start() {
         // The references are weak, because a failed round releases its publishers while their connections are still
         // closing.
-        channel.onConfirm = { [weak self] tag, multiple, isAck in self?.handleConfirm(tag, multiple, isAck) }
-        channel.onWritable = { [weak self] in self?.publishSome() }
+        channel.onConfirm = { [weak self] tag, multiple, isAck in
+            self?.recordConfirm(tag: tag, multiple: multiple, isAck: isAck)
+        }
+        channel.onWritable = { [weak self] in self?.publishBurst() }
         channel.onEnd = { [totals] in totals.fail($0) }
         if plan.publishRate > 0 {
             limiter = RateLimiter(
                 rate: plan.publishRate, from: DispatchTime.now().uptimeNanoseconds,
                 maxCatchUpNanoseconds: Self.maxCatchUpNanoseconds)
         }
-        publishSome()
+        publishBurst()
     }
 
     func stop() {
         isStopped = true
-        publishSome()
+        // An open transaction must still be filled and committed.
+        publishBurst()
     }
 
     /// How many more messages fit into the confirm window. In batch mode, the window moves only when a whole batch is
     /// confirmed.
     private var roomInWindow: Int {
         let window = UInt64(plan.confirmWindow)
-        let start = plan.confirmsInBatches ? confirmedUpTo - confirmedUpTo % window : confirmedUpTo
-        return Int(start + window - published)
+        let confirmedInOpenBatch = plan.confirmsInBatches ? confirmedUpTo % window : 0
+        let windowStart = confirmedUpTo - confirmedInOpenBatch
+        return Int(windowStart + window - published)
     }
 
-    /// The number of messages that may be published now.
+    /// The number of messages that may be published now: at most one burst, and no more than the confirm window, the
+    /// open transaction and the rate limit allow.
     private func allowance(at now: UInt64) -> Int {
         guard failure == nil, channel.isWritable, !isCommitting else { return 0 }
         // After the stop, an open transaction is still finished, without a rate limit.
@@ -160,13 +168,16 @@ private final class PublisherSession {
         return allowedCount
     }
 
-    private func publishSome() {
+    /// Publishes as many messages as are allowed now, and schedules the next burst.
+    private func publishBurst() {
         let now = DispatchTime.now().uptimeNanoseconds
         let count = allowance(at: now)
         if count > 0 { publish(count, at: now) }
         scheduleNextTurn(at: now)
     }
 
+    /// Publishes `count` messages to the queues in turn, and commits if that fills the transaction. `now`, in
+    /// nanoseconds, is written into the bodies, so that consumers can measure the latency.
     private func publish(_ count: Int, at now: UInt64) {
         if plan.bodyBytes >= LoadPlan.timestampBytes { body.storeBytes(of: now, as: UInt64.self) }
         let payload = UnsafeRawBufferPointer(rebasing: body[..<plan.bodyBytes])
@@ -186,7 +197,7 @@ private final class PublisherSession {
         if openPublishes == plan.transactionSize { commit() }
     }
 
-    /// Schedules the next call of `publishSome()`. If the confirm window or the socket is full, or a commit is in
+    /// Schedules the next call of `publishBurst()`. If the confirm window or the socket is full, or a commit is in
     /// flight, nothing is scheduled, because the next confirm, write or commit reply resumes publishing.
     private func scheduleNextTurn(at now: UInt64) {
         guard !isScheduled, failure == nil, channel.isWritable, !isCommitting else { return }
@@ -198,7 +209,7 @@ private final class PublisherSession {
         let turn: () -> Void = { [weak self] in
             guard let self else { return }
             isScheduled = false
-            publishSome()
+            publishBurst()
         }
         if wait == 0 {
             eventLoop.assumeIsolated().execute(turn)
@@ -225,15 +236,17 @@ private final class PublisherSession {
                 isCommitting = false
                 totals.confirmed.add(UInt64(plan.transactionSize), ordering: .relaxed)
                 totals.lastEvent.store(now, ordering: .relaxed)
-                publishSome()
+                publishBurst()
             }
         }
     }
 
-    private func handleConfirm(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
+    /// Counts the publishes that a `basic.ack` or `basic.nack` settles, and publishes more into the freed window.
+    private func recordConfirm(tag: UInt64, multiple: Bool, isAck: Bool) {
         guard plan.confirmWindow > 0 else { return }
         let now = DispatchTime.now().uptimeNanoseconds
         let firstTag = multiple ? confirmedUpTo + 1 : tag
+        // Ignore a tag that is already settled or was never published.
         guard tag > confirmedUpTo, tag <= published else { return }
         let newlySettled = recordLatencies(of: firstTag...tag, at: now)
         markSettled(tag, multiple: multiple)
@@ -243,7 +256,7 @@ private final class PublisherSession {
             totals.refused.add(newlySettled, ordering: .relaxed)
         }
         totals.lastEvent.store(now, ordering: .relaxed)
-        publishSome()
+        publishBurst()
     }
 
     /// Records the latency of each publish that was not settled before, and returns how many there are.

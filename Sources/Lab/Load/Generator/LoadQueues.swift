@@ -36,8 +36,9 @@ struct LoadQueues {
     ) async throws {
         let channelCount = min(Self.maxChannels, names.count)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for channel in 0..<channelCount {
-                let methods = stride(from: channel, to: names.count, by: channelCount).map { method(names[$0]) }
+            for channelIndex in 0..<channelCount {
+                let queueIndices = stride(from: channelIndex, to: names.count, by: channelCount)
+                let methods = queueIndices.map { method(names[$0]) }
                 group.addTask {
                     try await connection.openChannel().call(all: methods)
                 }

@@ -99,12 +99,15 @@ package struct LoadReport: Hashable, Sendable, Codable {
         ]
     }
 
+    /// Joins the rows into lines of text, with each cell padded to the widest cell of its column.
     private static func alignColumns(of rows: [[String]]) -> String {
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        return rows.map { row in
-            zip(row, widths).map { text, width in text + String(repeating: " ", count: width - text.count) }
-                .joined(separator: "  ").trimmingTrailingSpaces()
-        }.joined(separator: "\n")
+        var lines: [String] = []
+        for row in rows {
+            let cells = zip(row, widths).map { text, width in text + String(repeating: " ", count: width - text.count) }
+            lines.append(cells.joined(separator: "  ").trimmingTrailingSpaces())
+        }
+        return lines.joined(separator: "\n")
     }
 
     private static let confirmTitle = "CONFIRM us p50/p99/p99.9/max"
@@ -114,6 +117,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
         latency.map { "\(Int($0.median))/\(Int($0.p99))/\(Int($0.p999))/\(Int($0.maximum))" } ?? "–"
     }
 
+    /// The value as text with two decimal places, such as "1.05".
     private static func decimal(_ value: Double) -> String {
         let hundredths = Int((value * 100).rounded())
         let fraction = hundredths % 100

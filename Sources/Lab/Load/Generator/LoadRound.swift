@@ -37,10 +37,13 @@ struct LoadRound {
         try await waitForPlannedTime(from: begin, checkingEvery: interval) {
             progress(meter.measure(.publishing, published: published, consumed: consumed))
         }
+
+        // The publish and consume rates cover only the planned time, so take their counts before draining.
         let stopTime = DispatchTime.now().uptimeNanoseconds
         let publishedInTime = published
         let consumedInTime = consumed
         for publisher in publishers { await publisher.stop() }
+        // Without their rate limit, the consumers empty the queues quickly.
         for consumer in consumers { consumer.liftRate() }
         try await drain { progress(meter.measure(.draining, published: published, consumed: consumed)) }
         let lastEventTime = lastEvent ?? begin
@@ -74,6 +77,7 @@ struct LoadRound {
         }
     }
 
+    /// Adds the combined confirm latency of all publishers and the combined delivery latency of all consumers.
     private func addLatencies(to report: inout LoadReport) async {
         var confirmLatencies: [LatencyRecorder] = []
         for publisher in publishers { confirmLatencies.append(await publisher.latency()) }
@@ -85,6 +89,7 @@ struct LoadRound {
 
     private var published: UInt64 { publishers.reduce(0) { $0 + $1.published } }
     private var consumed: UInt64 { consumers.reduce(0) { $0 + $1.consumed } }
+    /// The time of the latest publish, confirm or delivery, in nanoseconds of uptime.
     private var lastEvent: UInt64? { (publishers.map(\.lastEvent) + consumers.map(\.lastEvent)).max() }
 
     private func checkFailures() throws {
@@ -93,6 +98,7 @@ struct LoadRound {
     }
 
     /// Waits until everything published is confirmed and consumed.
+    /// - Throws: The error that ended a channel, or `LoadError` if too many messages arrive or the rest stops arriving.
     private func drain(progress: () -> Void) async throws {
         var checks = 0
         while true {
@@ -108,7 +114,8 @@ struct LoadRound {
                 throw LoadError.miscounted("\(consumed) messages were consumed and \(published) published")
             }
             try checkFailures()
-            if DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.drainTimeoutNanoseconds {
+            let hasStalled = DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.drainTimeoutNanoseconds
+            if hasStalled {
                 throw LoadError.miscounted(
                     "of \(published) messages published, \(settled) were confirmed and \(consumed) consumed; then "
                         + "nothing came for \(Self.drainTimeoutNanoseconds / 1_000_000_000) s")
@@ -126,6 +133,7 @@ struct LoadRound {
 
         init(begin: UInt64) { time = begin }
 
+        /// Returns the progress for these totals, with the rates since the previous call.
         mutating func measure(_ phase: LoadProgress.Phase, published: UInt64, consumed: UInt64) -> LoadProgress {
             let now = DispatchTime.now().uptimeNanoseconds
             latest = latest.next(phase, published: published, consumed: consumed, seconds: Double(now - time) / 1e9)

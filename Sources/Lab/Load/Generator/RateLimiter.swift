@@ -19,6 +19,7 @@ struct RateLimiter {
 
     /// Returns how many messages are due at `now`, in nanoseconds.
     mutating func due(at now: UInt64) -> Int {
+        // Skip the messages that were due more than `maxCatchUp` ago.
         nextDueTime = max(nextDueTime, Double(now) - maxCatchUp)
         if nextDueTime > Double(now) { return 0 }
         // The next message is due, and one more for each whole interval that has passed since its time.
