@@ -26,7 +26,7 @@ public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     case syntaxError = 502
     /// A method that is not valid at this point.
     case commandInvalid = 503
-    /// Misuse of a channel.
+    /// The peer misused a channel, for example one that is not open.
     case channelError = 504
     /// A frame that is not valid at this point.
     case unexpectedFrame = 505

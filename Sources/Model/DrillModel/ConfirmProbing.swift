@@ -9,6 +9,7 @@ package protocol ConfirmProbing: Sendable {
     /// - Parameters:
     ///   - name: The vhost of the queues, and the prefix of their names.
     ///   - origin: The instant from which the times in the reports are counted.
+    ///   - report: Called repeatedly with the measurements so far.
     func run(_ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void) async
 }
 
@@ -76,7 +77,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
 
     /// How many of the probe's messages were confirmed, lost and duplicated. Nil until its queues are declared.
     package var counts: ClusterTimeline.Clients? {
-        nodes.isEmpty ? nil : .init(confirmed: confirmed, lost: lost, duplicated: duplicated)
+        let hasDeclaredQueues = !nodes.isEmpty
+        guard hasDeclaredQueues else { return nil }
+        return ClusterTimeline.Clients(confirmed: confirmed, lost: lost, duplicated: duplicated)
     }
 
     /// The reading of a probe that has measured nothing yet.

@@ -85,6 +85,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         let checkVerdicts = checks.map { $0.verdict ?? .unfinished }
         let mildestPossibleVerdict: Verdict = problems.isEmpty ? .skipped : .unfinished
         verdict = (checkVerdicts + [mildestPossibleVerdict]).max()
-        if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }
+        let wasMainCheckSkipped = checks.contains { $0.isMain && $0.verdict == .skipped }
+        if verdict == .holds, wasMainCheckSkipped { verdict = .skipped }
     }
 }

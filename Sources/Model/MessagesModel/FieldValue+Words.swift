@@ -25,7 +25,8 @@ extension FieldValue {
         }
     }
 
-    /// The value for display. It may contain control characters.
+    /// The value for display. Bytes that are not UTF-8 are shown in hexadecimal, and the contents of a table or an
+    /// array are left out. The text may contain control characters.
     package var words: String {
         switch self {
         case .boolean(let flag): "\(flag)"

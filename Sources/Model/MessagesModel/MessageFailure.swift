@@ -27,7 +27,8 @@ package struct MessageFailure: Hashable, Sendable {
     /// The routing key first, and then those of `CC`; empty if they were not recorded.
     package var keys: [RoutingKey] = []
 
-    /// The name of its origin; where only the route is known, "exchange/key".
+    /// The name of the queue that is its first origin. If only the route is known, this is "exchange/key", or just the
+    /// key for the default exchange.
     package var originName: String {
         if case .queue(let name, _) = origins[0] { return name }
         let key = String(decoding: keys.first ?? [], as: UTF8.self)
@@ -87,10 +88,13 @@ extension ReadMessage {
         return nil
     }
 
+    /// Whether a death only marks the planned end of a wait in a framework's delay queue. A death without a recorded
+    /// reason is treated as an expiry.
     private static func isEndOfDelay(_ reason: String?, in queue: String) -> Bool {
         (reason ?? "expired") == "expired" && FrameworkProfile.ownsDelayQueue(queue)
     }
 
+    /// The failure that one entry of `x-death` describes.
     private func failure(at death: Death) -> MessageFailure {
         let queue = death.queue ?? ""
         let origin = workQueue(for: queue)
@@ -104,11 +108,13 @@ extension ReadMessage {
     /// returns `queue`. Scheduling queues are recognised by a suffix that any application might use, so the message
     /// body must also come from a framework.
     private func workQueue(for queue: String) -> String {
-        let isOfFramework = FrameworkProfile.all.compactMap(\.bodyPrefix).contains { body.starts(with: $0.utf8) }
-        return isOfFramework ? FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue : queue
+        let hasFrameworkBody = FrameworkProfile.all.compactMap(\.bodyPrefix).contains { body.starts(with: $0.utf8) }
+        guard hasFrameworkBody else { return queue }
+        return FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue
     }
 
-    /// The failure that a framework has recorded in the message's headers or body; nil if there is none.
+    /// The failure that a framework has recorded in the message's headers or body; nil if there is none. Each framework
+    /// records the origin in one of three ways: as a queue's name, as a URL, or as an exchange and a routing key.
     private var frameworkFailure: MessageFailure? {
         var failure = MessageFailure(reason: MessageFailure.frameworkReason, origins: [])
         for profile in FrameworkProfile.all {
@@ -123,9 +129,9 @@ extension ReadMessage {
                     failure.origins.append(.queue(atAddress: address) ?? .queue(address))
                 }
             case .route(let exchange, let key)?:
-                guard let name = text(in: exchange) else { continue }
+                guard let exchangeName = text(in: exchange) else { continue }
                 failure.origins.append(.routed)
-                failure.exchange = name
+                failure.exchange = exchangeName
                 if case .header(let header) = key {
                     failure.keys = properties.headers?[header]?.bytes.map { [$0] } ?? []
                 }
@@ -135,16 +141,20 @@ extension ReadMessage {
         return failure.origins.isEmpty ? nil : failure
     }
 
+    /// The text in a header, or at a path of keys in a JSON body; nil if the message has none there. The body is parsed
+    /// only if it begins like the bodies of the framework `profile`.
     private func text(in field: FrameworkProfile.Field?, of profile: FrameworkProfile? = nil) -> String? {
         switch field {
         case .header(let name)?: return properties.headers?[name]?.text
         case .json(let keys)?:
             guard let prefix = profile?.bodyPrefix, body.starts(with: prefix.utf8) else { return nil }
             // A body that is truncated or is not JSON has no such field.
-            let document = try? JSONDecoder().decode(JSONValue.self, from: Data(body))
-            return keys.reduce(document) { value, key in
-                if case .object(let fields)? = value { fields[key] } else { nil }
-            }?.stringValue
+            var value = try? JSONDecoder().decode(JSONValue.self, from: Data(body))
+            for key in keys {
+                guard case .object(let fields)? = value else { return nil }
+                value = fields[key]
+            }
+            return value?.stringValue
         case nil: return nil
         }
     }

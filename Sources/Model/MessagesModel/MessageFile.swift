@@ -28,8 +28,9 @@ package final class MessageFileReader: @unchecked Sendable {
     package private(set) var line = 0
     /// A fingerprint of the file (device, inode, size and modification time). It changes when the file is modified.
     package let identity: String
-    /// The size of the file when it was opened, and how much of it was read, in bytes.
+    /// The size of the file when it was opened, in bytes.
     package let size: Int
+    /// How many bytes have been read from the file, including those that are still buffered.
     package private(set) var position = 0
     private let path: String
     private let descriptor: Int32
@@ -59,7 +60,8 @@ package final class MessageFileReader: @unchecked Sendable {
         var crc: UInt = 0
     }
 
-    /// The checksum of the whole lines within the first `limit` bytes. The reader keeps its position.
+    /// The checksum of the whole lines within the first `limit` bytes; a partial line at the end is left out. This does
+    /// not move the reader's position.
     func checksum(upTo limit: Int) throws(MessageFileError) -> Checksum {
         var chunk = [UInt8](repeating: 0, count: Self.checksumChunkBytes)
         var allBytesRead = Checksum()
@@ -94,10 +96,13 @@ package final class MessageFileReader: @unchecked Sendable {
         while let (text, isEnded) = try nextLine() {
             if text.isEmpty { continue }
             do throws(SavedMessage.Flaw) { return try SavedMessage(line: text, decoder) } catch {
+                // A last line without a newline was cut off by an interrupted save. If it is the only line, the file
+                // may not be one of saved messages at all.
+                let isTruncated = !isEnded && line != 1
                 throw MessageFileError(
-                    isEnded || line == 1
-                        ? "line \(line) of \(path) is not a saved message: \(error.text); fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
-                        : "line \(line), the last of \(path), is truncated; an interrupted save leaves that message in its queue"
+                    isTruncated
+                        ? "line \(line), the last of \(path), is truncated; an interrupted save leaves that message in its queue"
+                        : "line \(line) of \(path) is not a saved message: \(error.text); fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
                 )
             }
         }
@@ -119,6 +124,7 @@ package final class MessageFileReader: @unchecked Sendable {
             }
             guard try fillBuffer() else { break }
         }
+        // The file has ended. Whatever is left in the buffer is a last line without a newline.
         guard !buffer.isEmpty else { return nil }
         let rest = Data(buffer)
         buffer = []
@@ -162,9 +168,11 @@ package final class MessageFileWriter: @unchecked Sendable {
     private let encoder = JSONEncoder()
     /// The size in bytes of the complete lines in the file, all of which have been synced to disk.
     private var size: off_t = 0
+    /// Whether this writer created the file and has not written to it yet.
     private var isNew = false
 
-    /// Creates the file. With `mayExist`, an existing file of saved messages is appended to.
+    /// Creates the file, and locks it against other saves. With `mayExist`, an existing file of saved messages is
+    /// appended to.
     /// - Throws: If the file has other contents, if another save is writing to it, or if it cannot be written.
     package init(path: String, mayExist: Bool) throws(MessageFileError) {
         self.path = path
@@ -215,10 +223,12 @@ package final class MessageFileWriter: @unchecked Sendable {
         size = lseek(descriptor, 0, SEEK_END)
         let unendedLine = try bytesAfterLastNewline()
         // The keys are sorted, so every line that a save writes begins with the body.
-        let beginsLikeMessage = unendedLine.starts(with: #"{"body"#.utf8.prefix(unendedLine.count))
+        let messagePrefix = #"{"body"#.utf8
+        let beginsLikeMessage = unendedLine.starts(with: messagePrefix.prefix(unendedLine.count))
         let isTruncated = beginsLikeMessage && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
-        // Check that the file begins with a saved message, unless the truncated line is all that it contains.
-        if !isTruncated || unendedLine.count < size {
+        let hasOnlyTruncatedLine = isTruncated && unendedLine.count >= size
+        if !hasOnlyTruncatedLine {
+            // Refuse to append to a file that does not begin with a saved message.
             do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
         }
         if unendedLine.isEmpty { return }
@@ -228,7 +238,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
     }
 
-    /// Reads backwards from the end of the file until it finds a newline.
+    /// The bytes after the file's last newline, or the whole file if it has none. It reads backwards from the end, in
+    /// chunks that double in size.
     private func bytesAfterLastNewline() throws(MessageFileError) -> Data {
         let minReadBytes = 4_096
         var start = size
@@ -257,6 +268,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         try write(lines)
     }
 
+    /// Appends bytes and syncs them to disk. If that fails, the file is cut back to its previous size.
     private func write(_ bytes: Data) throws(MessageFileError) {
         var bytesWritten = 0
         while bytesWritten < bytes.count {
@@ -276,8 +288,10 @@ package final class MessageFileWriter: @unchecked Sendable {
         size += off_t(bytesWritten)
     }
 
-    /// Checks that the file is still in place. Writing to a removed file succeeds, but its contents vanish when it is
-    /// closed.
+    /// Checks after a write that the file has the `expected` size, and that ``path`` still refers to it. This is needed
+    /// because writing to a deleted file succeeds, but its contents vanish when it is closed.
+    /// - Throws: If another program has changed, moved or deleted the file. The earlier contents of a deleted file are
+    ///   first copied to a new one.
     private func checkStillInPlace(size expected: off_t) throws(MessageFileError) {
         var openFile = stat()
         var fileAtPath = stat()
@@ -286,10 +300,10 @@ package final class MessageFileWriter: @unchecked Sendable {
         guard openFile.st_size == expected else {
             throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
         }
-        // All is well if the path still refers to the open file. Otherwise, undo the last write.
-        if stat(path, &fileAtPath) == 0, fileAtPath.st_dev == openFile.st_dev, fileAtPath.st_ino == openFile.st_ino {
-            return
-        }
+        let isInPlace =
+            stat(path, &fileAtPath) == 0 && fileAtPath.st_dev == openFile.st_dev && fileAtPath.st_ino == openFile.st_ino
+        if isInPlace { return }
+        // Undo the last write, which is reported as failed.
         _ = ftruncate(descriptor, size)
         let wasDeleted = openFile.st_nlink == 0
         guard wasDeleted, size > 0 else {
@@ -327,13 +341,17 @@ package final class MessageFileWriter: @unchecked Sendable {
             guard unlink(path) == 0 || errno == ENOENT else { throw MessageFileError(cannot: "remove", path) }
             return
         }
+        // Copy the kept lines to a new file, and then rename that over the old one.
         let reader = try MessageFileReader(path: path)
         let replacement = try MessageFileWriter(path: path + ".new", mayExist: false)
         defer { unlink(replacement.path) }
         var batch = Data()
         while let (text, _) = try reader.nextLine() {
             if positions.contains(reader.line - 1) { batch += text + [newline] }
-            if batch.count > Self.copyChunkBytes { try replacement.write(exchange(&batch, with: Data())) }
+            if batch.count > Self.copyChunkBytes {
+                try replacement.write(batch)
+                batch = Data()
+            }
         }
         try replacement.write(batch)
         guard rename(replacement.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }

@@ -6,8 +6,8 @@ package struct MoveOrder: Hashable, Sendable {
     package enum Source: Hashable, Sendable {
         /// The queue ``MoveOrder/from``.
         case queue
-        /// Messages that were read earlier. They are removed from their queue only if the mover itself holds them
-        /// unacknowledged.
+        /// Messages that were read earlier, such as those in the message browser. They are removed from their queue
+        /// only if the mover itself holds them unacknowledged.
         case listed([ReadMessage])
         /// A file of saved messages, which stays as it is.
         case file(RestoreFile)
@@ -50,8 +50,8 @@ package struct MoveOrder: Hashable, Sendable {
     /// applies only if the listed messages are held.
     package var remainder = 0
 
-    /// Whether the user has seen where the listed messages go. If not, the user counts as warned only about the queues
-    /// that the topology suggests as their origins.
+    /// Whether the user has seen where each listed message goes. If not, the user has only been warned about the queues
+    /// that the messages probably came from (``MovePlan/expectedOrigins``).
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
     package var conversionLeg: Conversion.Leg?
@@ -102,8 +102,10 @@ package struct MoveOrder: Hashable, Sendable {
     /// The messages of a ``Source/listed(_:)``; empty for any other source.
     package var listed: [ReadMessage] { if case .listed(let messages) = source { messages } else { [] } }
 
-    /// Returns an order for the messages in `held` that this order selects. `waiting` is the number of unread messages
-    /// in their queue, from which the rest of ``count`` is taken unless the order only copies.
+    /// Narrows this order to those of the `held` messages that match its selection, up to its ``count``.
+    ///
+    /// If fewer match, a move takes the rest from the queue afterwards (``remainder``), but a copy does not. `waiting`
+    /// is the number of messages in that queue that have not been read.
     package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
         var order = self
         let selectedMessages = Array(held.filter(selection.matches).prefix(count))
@@ -113,7 +115,8 @@ package struct MoveOrder: Hashable, Sendable {
         return order
     }
 
-    /// The order that reads the messages for ``listing(_:waiting:)``.
+    /// The order that reads and holds messages, so that the user can review them before this order is carried out. With
+    /// a selection it reads as many as can be held, because any of them might match.
     package var look: MoveOrder {
         let limit = HoldStatus.maxMessages
         return .look(at: from, count: selection.isEmpty ? min(count, limit) : limit, safetyCopies: safetyCopies)
@@ -122,7 +125,8 @@ package struct MoveOrder: Hashable, Sendable {
     /// Whether the order only reads messages and puts them back.
     package var isLook: Bool { target == .nowhere && keeps }
 
-    /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail.
+    /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail. Listed messages are in
+    /// the queue if they have a delivery tag.
     var takesFromQueue: Bool { source == .queue || remainder > 0 || listed.first?.tag != nil }
 
     /// Whether the messages come from a file.
@@ -177,14 +181,21 @@ package struct MessagesAtRisk: Hashable, Sendable {
         self.wereReturned = wereReturned
     }
 
-    /// The text for the result of an order.
+    /// The part of a move's result that says how many messages are at risk, and where their safety copy is.
     package var clause: String {
-        let fate = wereReturned ? "may have been dropped" : "may still be dropped at the target"
-        let copy = path.map { ": there is a copy in \($0)" } ?? (problem == nil ? ", and no copy was kept" : "")
-        let parts = [
-            count > 0 ? "\(count.grouped) \(fate)\(copy)" : nil, problem.map { "the safety copy failed: \($0)" },
-        ]
-        return parts.compactMap { $0 }.joined(separator: "; ")
+        var parts: [String] = []
+        if count > 0 {
+            let fate = wereReturned ? "may have been dropped" : "may still be dropped at the target"
+            var text = "\(count.grouped) \(fate)"
+            if let path {
+                text += ": there is a copy in \(path)"
+            } else if problem == nil {
+                text += ", and no copy was kept"
+            }
+            parts.append(text)
+        }
+        if let problem { parts.append("the safety copy failed: \(problem)") }
+        return parts.joined(separator: "; ")
     }
 }
 
@@ -229,7 +240,8 @@ package struct MoveTally: Hashable, Sendable {
 
     package init() {}
 
-    /// Combines this tally with that of a move that continued where this one ended.
+    /// Combines this tally with that of a move that continued where this one ended. The counts of processed messages
+    /// and the warnings are added up; all other fields, such as ``problem``, are those of `next`.
     package func followed(by next: MoveTally) -> MoveTally {
         var sum = next
         sum.moved += moved

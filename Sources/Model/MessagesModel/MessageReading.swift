@@ -50,7 +50,7 @@ package enum ReadOrder: Hashable, Sendable {
     /// saved from.
     case file(String, from: QueueID, only: MessageSelection)
 
-    /// The exchange, the stream or the queue.
+    /// The exchange, stream or queue that is read. For a file, it is the queue that the first message was saved from.
     package var target: ObjectID {
         switch self {
         case .tail(let order): order.exchange
@@ -151,7 +151,7 @@ package struct HoldStatus: Hashable, Sendable {
 package struct SearchStatus: Hashable, Sendable {
     /// The messages that were looked at.
     package var searched = 0
-    /// The part of the file that was read, from 0 to 1.
+    /// The fraction of the file that has been read, from 0 to 1.
     package var share = 0.0
     package var isDone = false
 

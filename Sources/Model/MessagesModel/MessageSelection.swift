@@ -7,9 +7,8 @@ import WarrenAMQP
 /// ```
 package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
-        /// Matches if ``ReadMessage/value(named:)`` returns the second string when it is given the first, as in
-        /// `key=order.eu`.
-        case value(String, String)
+        /// The message's field of this name (``ReadMessage/value(named:)``) has this value, as in `key=order.eu`.
+        case field(name: String, value: String)
         /// An age in seconds, counted from ``ReadMessage/since``. A message without a time matches neither condition.
         case olderThan(Int), youngerThan(Int)
         /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
@@ -42,8 +41,8 @@ package struct MessageSelection: Hashable, Sendable {
     /// Selects every message.
     package init() {}
 
-    /// Reads conditions that are separated by spaces. Double quotes keep spaces in a condition.
-    /// - Throws: The problem of the first invalid one.
+    /// Parses conditions that are separated by spaces. A space between double quotes does not end a condition.
+    /// - Throws: If a quote is not closed, or a condition is invalid.
     package init(parsing text: String) throws(Problem) {
         var words = [""]
         var isQuoted = false
@@ -57,6 +56,8 @@ package struct MessageSelection: Hashable, Sendable {
         for word in words { conditions.append(try Self.condition(word[...])) }
     }
 
+    /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME=VALUE`, or else text to search for. A word that
+    /// begins with a double quote is always text, even if it contains `=`.
     private static func condition(_ word: Substring) throws(Problem) -> Condition {
         func unquoted(_ text: Substring) -> String {
             let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
@@ -76,9 +77,10 @@ package struct MessageSelection: Hashable, Sendable {
         if name == "reason", !reasons.contains(value) {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
         }
-        return .value(name, value)
+        return .field(name: name, value: value)
     }
 
+    /// Converts an age such as "90s" or "2h" to seconds.
     private static func parseAge(_ text: Substring) throws(Problem) -> Int {
         let secondsByUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
         guard let unitSeconds = text.last.flatMap({ secondsByUnit[$0] }), let number = UInt32(text.dropLast()) else {
@@ -91,10 +93,11 @@ package struct MessageSelection: Hashable, Sendable {
     package func matches(_ message: ReadMessage) -> Bool { conditions.allSatisfy { Self.holds($0, message) } }
 
     private static func holds(_ condition: Condition, _ message: ReadMessage) -> Bool {
+        // In seconds; `receivedAt` is in milliseconds.
         var age: Int? { message.since.map { message.receivedAt / 1_000 - $0 } }
         switch condition {
         case .not(let condition): return !holds(condition, message)
-        case .value(let name, let value): return message.value(named: name) == value
+        case .field(let name, let value): return message.value(named: name) == value
         case .olderThan(let seconds):
             guard let age else { return false }
             return age > seconds

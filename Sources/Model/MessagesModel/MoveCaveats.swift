@@ -17,7 +17,7 @@ package struct MoveCaveats: Hashable, Sendable {
 
     package init() {}
 
-    /// Counts a message that is being published.
+    /// Counts the ways in which publishing one message with this placement changes its exchange, key or routes.
     package mutating func count(_ placement: Placement, of order: MoveOrder) {
         if placement.lacksPermission { withoutPermission += 1 }
         if placement.losesRetryRoute { withoutRetryRoute += 1 }
@@ -37,7 +37,7 @@ package struct MoveCaveats: Hashable, Sendable {
         lateSubscribers = both(lateSubscribers, other.lateSubscribers).map { $0.union($1) }
     }
 
-    /// The texts for the result of an order.
+    /// One clause for each caveat that applies, to be joined into the result of an order.
     var clauses: [String] {
         func list(_ names: Set<ExactName>) -> String { Figures.some(names.sorted().map(\.wrappedValue)) }
         let counts = [
@@ -53,10 +53,10 @@ package struct MoveCaveats: Hashable, Sendable {
         if !sharedTargets.isEmpty {
             clauses.append("Warren cannot tell whether other publishers made \(list(sharedTargets)) drop messages")
         }
+        // Nil means that the bindings could not be read, so warn in that case too, but without names.
         if lateSubscribers != [] {
-            clauses.append(
-                "queues that were bound meanwhile may have got copies" + (lateSubscribers.map { ": " + list($0) } ?? "")
-            )
+            let names = lateSubscribers.map { ": " + list($0) } ?? ""
+            clauses.append("queues that were bound meanwhile may have got copies" + names)
         }
         return clauses
     }

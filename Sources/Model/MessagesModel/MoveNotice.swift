@@ -32,10 +32,12 @@ package struct MoveNotice: Hashable, Sendable {
         warnings = plan.restoreWarnings
         if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
         if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
-        if let source = plan.source, order.source == .queue || order.remainder > 0 { describeSource(source, order) }
+        let takesUnreadMessages = order.source == .queue || order.remainder > 0
+        if let source = plan.source, takesUnreadMessages { describeSource(source, order) }
         if order.publishes { describeTarget(plan) }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
-        if plan.target?.isAdministrator == false, order.target == .origin || plan.targetQueue != nil {
+        let targetsQueue = order.target == .origin || plan.targetQueue != nil
+        if plan.target?.isAdministrator == false, targetsQueue {
             details.append(
                 "If you may not write to a message's exchange, it arrives through the default exchange, and can no longer be retried by exchange and key."
             )
@@ -46,6 +48,8 @@ package struct MoveNotice: Hashable, Sendable {
         if needsSafetyCopy { warnOfSafetyCopy(order) }
     }
 
+    /// Adds the sentences about the target, and copies the new warnings to ``targetWarnings``. Messages that were
+    /// already read are routed one by one. For unread messages, only the target's settings can be described.
     private mutating func describeTarget(_ plan: MovePlan) {
         let order = plan.order
         let earlierWarningCount = warnings.count
@@ -55,6 +59,8 @@ package struct MoveNotice: Hashable, Sendable {
         targetWarnings = Array(warnings.dropFirst(earlierWarningCount))
     }
 
+    /// Says where messages that could be dropped are saved first. If no copy is kept, it says so and sets
+    /// ``risksLoss``.
     private mutating func warnOfSafetyCopy(_ order: MoveOrder) {
         risksLoss = order.safetyCopies == nil
         warnings.append(
@@ -72,8 +78,11 @@ package struct MoveNotice: Hashable, Sendable {
 
     // MARK: The source
 
+    /// Warns of each way in which the source queue could dead-letter or drop a message that is delivered and then
+    /// requeued. If a message could be lost altogether, this sets ``needsSafetyCopy``.
     private mutating func describeSource(_ source: QueueBehaviour, _ order: MoveOrder) {
-        // Only whether messages are held matters for the notice, so 0 stands in for the time of their delivery.
+        // `heldSince` is the delivery time of a held message, or nil if none is held. The exact time does not matter
+        // for the notice, so 0 stands in for it.
         let heldSince = order.holdsMessages ? 0 : nil
         let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
         needsSafetyCopy = !losses.isEmpty
@@ -99,14 +108,16 @@ package struct MoveNotice: Hashable, Sendable {
                 "This queue delays retries: no consumer gets a message for up to \(delay.asDuration) after it is put back."
             )
         }
-        let place = source.queue.type == .quorum ? "their order may change" : "keep their place"
-        details.append("Messages that are put back are marked as redelivered, and \(place).")
+        let effectOnOrder = source.queue.type == .quorum ? "their order may change" : "keep their place"
+        details.append("Messages that are put back are marked as redelivered, and \(effectOnOrder).")
     }
 
     private static let onFailure = "If this stops early, messages are put back. "
 
     // MARK: The target
 
+    /// Adds one warning for each hazard by which a target queue could drop messages. If several queues have the same
+    /// hazard, the warning names the first and counts the others.
     private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
         var queuesByHazard: [(hazard: Hazard, queues: Set<ExactName>)] = []
         for (queue, hazard) in losses {
@@ -121,10 +132,12 @@ package struct MoveNotice: Hashable, Sendable {
                 queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
+            // After a copy or a restore the original still exists, so only a move needs a safety copy.
             if !order.keeps, !order.isRestore { needsSafetyCopy = true }
         }
     }
 
+    /// Remembers those of the queues that drop their oldest messages when full, for ``warnOfOtherPublishers()``.
     private mutating func recordDroppingTargets(of queues: some Sequence<QueueBehaviour>, _ plan: MovePlan) {
         droppingTargets.formUnion(queues.filter { plan.capacity(of: $0)?.dropsHead == true }.map(\.queue.name.exact))
     }
@@ -147,6 +160,8 @@ package struct MoveNotice: Hashable, Sendable {
             + "that key, so a rejection would drop such a message."
     }
 
+    /// Routes each message that was already read as the move would, and reports the totals: where the messages go,
+    /// which stay, whose exchange or key changes, and which the target could drop.
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
         var counts = ListedCounts()
@@ -174,7 +189,9 @@ package struct MoveNotice: Hashable, Sendable {
         var byStayReason: [StayReason: Int] = [:]
         var newExchangeCount = 0
         var newKeyCount = 0
+        /// The messages whose dead letters would reach other or additional queues afterwards.
         var redirectedCount = 0
+        /// The messages whose dead letters would reach no queue afterwards.
         var droppedCount = 0
         var lostRetryRouteCount = 0
 
@@ -222,6 +239,8 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
+    /// Describes what may happen to messages that have not been read yet. Their routing keys and headers are unknown,
+    /// so this uses only the topology and the settings of the possible target queues.
     private mutating func describeUnread(_ plan: MovePlan) {
         let order = plan.order
         if order.remainder > 0 {
@@ -240,6 +259,8 @@ package struct MoveNotice: Hashable, Sendable {
         )
     }
 
+    /// Warns of the hazards of the queues that any message could reach from the target exchange. The temporary queues
+    /// of tails are ignored.
     private mutating func describeTargetExchange(_ exchange: String, in topology: VhostTopology, _ plan: MovePlan) {
         let queues = topology.route(from: exchange, keys: nil).queues.lazy
             .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
@@ -270,12 +291,12 @@ package struct MoveNotice: Hashable, Sendable {
         let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
         destinations = ["Expected: \(count) to \(Figures.some(names)), whose dead letters reach this queue."]
         recordDroppingTargets(of: origins, plan)
+        // In this case the user is not asked again after the messages are read (``onlyQuestion``), so warn now.
         if plan.isHarmedByReturn {
             warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
         }
-        if names.contains(where: { !topology.sharedExchanges(feeding: $0).isEmpty }) {
-            warnings.append(Self.withoutRetryRoute("Some messages"))
-        }
+        let mayLoseRetryRoute = names.contains { !topology.sharedExchanges(feeding: $0).isEmpty }
+        if mayLoseRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
     }
 
     /// Formats each count like "7 to billing", the largest count first.
@@ -342,6 +363,7 @@ extension Hazard {
         }
     }
 
+    /// The warning about this hazard for messages that are published to `queue`.
     fileprivate func sentence(whenAddedTo queue: String) -> String {
         switch self {
         case .expiry(let ttl, _): "In \(queue), a message expires after \(ttl.asDuration) and may then be dropped."

@@ -31,10 +31,11 @@ package struct MovePlan: Sendable {
     /// How many messages of a file are checked before it is restored.
     private static let sampledLines = 200
 
-    /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the
-    /// source's.
+    /// Makes the plan by reading the order's source and target from the broker. `other` is the target's broker and
+    /// vhost, if these are not the source's.
     ///
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or the endpoint cannot tell.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or if the broker cannot be
+    ///   read.
     package static func read(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
     ) async throws(EndpointError) -> MovePlan {
@@ -46,6 +47,8 @@ package struct MovePlan: Sendable {
         }
     }
 
+    /// Reads and checks the target, and then the source. The errors leave the name of the operation empty, because
+    /// ``read(_:at:to:)`` fills it in.
     private init(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
     ) async throws(EndpointError) {
@@ -72,11 +75,16 @@ package struct MovePlan: Sendable {
         if source?.queue.type == .stream { throw .notBegun("", reason: "\(order.from.name) is a stream") }
         var undeliveredMessage = QueueBehaviour.Message()
         undeliveredMessage.deliveryCount = 0
-        survivesFirstReturn = source?.hazards(returning: undeliveredMessage, heldSince: nil).isEmpty != false
-        guard order.publishes, order.safetyCopies == nil else { return }
-        let wasWarned =
-            order.isReviewed ? MoveNotice(self).warnsOfTarget : expectedOrigins.contains { !$0.losses().isEmpty }
-        avoidsRisks = !wasWarned
+        let hazardsOfFirstReturn = source?.hazards(returning: undeliveredMessage, heldSince: nil) ?? []
+        survivesFirstReturn = hazardsOfFirstReturn.isEmpty
+        if order.publishes, order.safetyCopies == nil { avoidsRisks = !warnsThatTargetMayDrop }
+    }
+
+    /// Whether the confirmation of this order tells the user that the target may drop messages. If the user has not
+    /// reviewed the messages, the confirmation could only warn about the queues that they probably came from.
+    private var warnsThatTargetMayDrop: Bool {
+        if order.isReviewed { return MoveNotice(self).warnsOfTarget }
+        return expectedOrigins.contains { !$0.losses().isEmpty }
     }
 
     /// Routes a sample of a file's messages, to find out whether a restore loses their retry or dead-letter routes.
@@ -95,15 +103,15 @@ package struct MovePlan: Sendable {
         affecting order: MoveOrder, at endpoint: any Inspecting, known sourceTopology: VhostTopology?
     ) async throws(EndpointError) -> Set<OtherProtocol> {
         guard order.target != .nowhere else { return [] }
-        // The messages of a tail have neither a delivery tag nor an offset.
+        // The messages of a tail have neither a delivery tag nor an offset. For them, `order.from` is an exchange.
         let isTail = if let first = order.listed.first { first.tag == nil && first.offset == nil } else { false }
-        return try await OtherProtocol.usedByClients(
-            feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
-            known: sourceTopology
-        )
-        .union(order.listed.compactMap(OtherProtocol.init(of:)))
+        let protocolsOfClients = try await OtherProtocol.usedByClients(
+            feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint, known: sourceTopology)
+        let protocolsOfMessages = order.listed.compactMap(OtherProtocol.init(of:))
+        return protocolsOfClients.union(protocolsOfMessages)
     }
 
+    /// Throws if the exchange or queue that the order names as its target does not exist, or cannot be used.
     private func checkTarget() throws(EndpointError) {
         guard let target else { return }
         if case .exchange(let name) = order.target, !name.isEmpty, target.exchange(name) == nil {
@@ -133,9 +141,14 @@ package struct MovePlan: Sendable {
     package var requiredPermission: WritePermission? {
         switch order.target {
         case .exchange(let name):
-            target?.route(from: name, keys: nil).passesPlugin == false ? WritePermission(exchange: name) : nil
-        case .queue, .origin: isHarmedByReturn && order.source == .queue ? .defaultExchange : nil
-        case .file, .nowhere: nil
+            // The check publishes a test message, which a plugin's exchange on the route might store.
+            let isSafeToCheck = target?.route(from: name, keys: nil).passesPlugin == false
+            return isSafeToCheck ? WritePermission(exchange: name) : nil
+        case .queue, .origin:
+            // If requeueing could drop a message, make sure beforehand that there is a way to publish it. The default
+            // exchange can reach any queue.
+            return isHarmedByReturn && order.source == .queue ? .defaultExchange : nil
+        case .file, .nowhere: return nil
         }
     }
 
@@ -145,7 +158,8 @@ package struct MovePlan: Sendable {
         return target.possibleDeadLetterSources(of: order.from.name).sorted().compactMap(target.behaviour(of:))
     }
 
-    /// Whether the messages return to a queue that had room for them before.
+    /// Whether the messages return to a queue that had room for them before. That is true of a conversion, and of a
+    /// restore into the queue from which the file's first message was saved.
     package var refillsQueue: Bool {
         guard case .file(let file) = order.source else { return order.conversionLeg != nil }
         return (try? MessageFileReader(path: file.path).next())?.queue == order.from
@@ -169,8 +183,10 @@ package struct MovePlan: Sendable {
     /// The limits of a target queue that this order could exceed; nil if there are none.
     package func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
         guard var capacity = queue.capacity else { return nil }
-        // A message that comes back to its own queue takes the place of its original.
-        if !hasTargetElsewhere, !order.isRestore, !order.keeps, queue.queue.id == order.from {
+        // A message that is moved back into its own queue does not make the queue longer, and makes it larger only if
+        // it gets a new body.
+        let replacesOriginal = !hasTargetElsewhere && !order.isRestore && !order.keeps && queue.queue.id == order.from
+        if replacesOriginal {
             capacity.maxLength = nil
             if order.body == nil { capacity.maxBytes = nil }
         }
@@ -192,7 +208,9 @@ package struct MovePlan: Sendable {
 
     // MARK: One message
 
-    /// Whether the properties of every message matter to this plan. Decoding them takes longer than moving the message.
+    /// Whether the properties of every message must be decoded, which takes longer than moving the message. They are
+    /// needed to apply a selection, to find a message's origin, and to judge whether a held message or one at the
+    /// target could be dropped.
     package var readsAllProperties: Bool {
         if !order.selection.isEmpty || order.target == .origin || order.holdsMessages { return true }
         guard let target else { return false }
@@ -226,13 +244,16 @@ package struct MovePlan: Sendable {
         return losses(of: message, at: placement)
     }
 
+    /// The ways in which the queues of a placement could lose a message. It is empty if at least one of the queues is
+    /// certain to keep the message.
     func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
         guard placement.mayLose || message.properties.expiration != nil else { return [] }
         var facts = message.facts
-        // Ignore the message's own TTL, which would have expired it in the source too, and sooner. That TTL is a new
-        // risk only if the source would have dead-lettered the message to a queue that keeps it.
+        // The message's own TTL is normally no new risk, because the message would have expired in the source too. The
+        // exception is a source that would then have dead-lettered it to a queue that keeps it.
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
+        // A message that is sent back to its origin loses its `x-death` header, so it is in no dead-letter cycle.
         if order.target == .origin { facts.deadLetteredBy = [] }
         let lossesByQueue = placement.queues.map { $0.losses(adding: facts) }
         let isSafeInOneQueue = lossesByQueue.contains(where: \.isEmpty)
@@ -250,6 +271,8 @@ extension ReadMessage {
         return [key] + ccKeys.compactMap(\.bytes)
     }
 
+    /// How often the message's delivery has failed, and how often it was returned for any reason, according to the
+    /// headers that a quorum queue adds. A missing header counts as 0.
     var counts: (delivery: Int, acquired: Int) {
         func count(_ header: String) -> Int { properties.headers?[header]?.integer.map(Int.init) ?? 0 }
         return (count("x-delivery-count"), count("x-acquired-count"))
@@ -260,14 +283,18 @@ extension ReadMessage {
         return deliveryCount == 0 && acquiredCount == 0
     }
 
+    /// What ``QueueBehaviour`` needs to know about this message to predict whether a queue could drop it.
     var facts: QueueBehaviour.Message {
         var facts = QueueBehaviour.Message(keys: keys)
         let deaths = deaths
         (facts.deliveryCount, facts.acquiredCount) = counts
         facts.ttl = properties.expiration.flatMap(Int.init).map { max(0, $0) }
-        // Ignore times in the future: they come from a wrong clock, or are not the time of publishing.
+        // The message entered its queue no earlier than its timestamp and its latest death. Ignore times in the
+        // future: they come from a wrong clock, or are not the time of publishing.
         let times = [properties.timestamp.flatMap { FieldValue.timestamp($0).seconds }, deaths.first?.time]
-        facts.arrivedAfter = times.compactMap { $0 }.filter { $0 <= receivedAt / 1_000 + 1 }.max()
+        let latestPlausibleTime = receivedAt / 1_000 + 1
+        facts.arrivedAfter = times.compactMap { $0 }.filter { $0 <= latestPlausibleTime }.max()
+        // Only the deaths since the latest rejection count towards a dead-letter cycle.
         facts.deadLetteredBy = deaths.prefix { $0.reason != "rejected" }.compactMap(\.queue?.exact)
         return facts
     }

@@ -59,8 +59,10 @@ package struct Placement: Sendable {
     /// Whether any of the ``queues`` may lose a message. If not, the properties of a message need not be decoded.
     package private(set) var mayLose = false
 
+    /// All keys by which the broker routes the message.
     var keys: [RoutingKey] { [key] + blindCopies }
 
+    /// Sets ``queues``, and the ``limits`` and ``mayLose`` that follow from them.
     fileprivate mutating func setTargetQueues(_ queues: [QueueBehaviour], _ plan: MovePlan) {
         self.queues = queues
         limits = queues.compactMap { queue in plan.capacity(of: queue).map { (queue.queue, $0) } }
@@ -113,6 +115,7 @@ package struct MoveRouter: Sendable {
         cachedDecisions.removeAll()
     }
 
+    /// False if the user is known to lack the permission for the placement's routing key, or for its whole exchange.
     private func isPermitted(_ placement: Placement) -> Bool {
         guard let permission = placement.permission else { return true }
         return missingPermissions.isDisjoint(with: [permission, WritePermission(exchange: permission.exchange)])
@@ -123,8 +126,8 @@ package struct MoveRouter: Sendable {
         return WritePermission(exchange: placement.exchange, key: isTopic ? placement.key : nil)
     }
 
-    /// Decides what happens to one message. Messages with the same address get the same route, but the selection and
-    /// the risks are checked for each.
+    /// Decides whether one message is published, and how. If the plan avoids risks, a message that the target could
+    /// drop stays in its queue.
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
         guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
@@ -133,15 +136,19 @@ package struct MoveRouter: Sendable {
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
     }
 
+    /// Checks that the message is selected and may be moved, and then finds its route. Routes are cached, because
+    /// messages with the same address get the same route.
     private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
         guard order.selection.matches(message) else { return .stays(.unselected) }
         if needsWarningAboutProtocol(message) { return .stays(.otherProtocol) }
         guard let topology = plan.target else {
+            // The order publishes nothing (it saves or deletes), so there is no route to find.
             return .goes(Placement(exchange: message.originalExchange, key: message.key))
         }
         var address = Address(exchange: message.originalExchange.exact, keys: message.keys)
         if order.target == .origin {
+            // Send the message back with the exchange and keys that it had when it failed, not its current ones.
             guard let failure = message.failure else { return .stays(.noOrigin) }
             address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
         }
@@ -152,8 +159,8 @@ package struct MoveRouter: Sendable {
         return decision
     }
 
-    /// Whether a copy that lacks the fields of another protocol would replace its original, although the user was not
-    /// warned of that.
+    /// Whether moving the message would lose fields of another protocol, such as MQTT, without the user having been
+    /// warned. A copy or a restore loses nothing, because the original remains.
     private func needsWarningAboutProtocol(_ message: ReadMessage) -> Bool {
         let replacesOriginal = plan.order.target != .nowhere && !plan.order.keeps && !plan.order.isRestore
         guard replacesOriginal, !plan.order.allowsConversion, let otherProtocol = OtherProtocol(of: message) else {
@@ -162,6 +169,8 @@ package struct MoveRouter: Sendable {
         return !plan.protocols.contains(otherProtocol)
     }
 
+    /// Routes a message according to the order's target: a conversion's temporary queue, an exchange, a named queue, or
+    /// the queue in which the message failed.
     private mutating func uncachedDecision(for address: Address, key: RoutingKey, _ topology: VhostTopology) -> Decision
     {
         if plan.order.conversionLeg == .out { return placeInTemporaryQueue(address, topology) }
@@ -174,6 +183,8 @@ package struct MoveRouter: Sendable {
     /// destination.
     private func isTail(_ queue: ExactName) -> Bool { queue.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
 
+    /// Routes a message to an exchange with its own key. It stays if it would reach no queue, or if the user may not
+    /// write to that exchange.
     private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
         let route = topology.route(from: exchange, keys: [key])
         // The broker returns a message that reaches no queue, but one that reaches only a tail would be lost silently.
@@ -191,7 +202,8 @@ package struct MoveRouter: Sendable {
         return .goes(placement)
     }
 
-    /// Sends a message to the temporary queue of a conversion, provided that it can come back as the user expects.
+    /// Routes a message to the temporary queue of a conversion. It first works out how the message would later return
+    /// to its queue, and leaves it where it is if that is impossible, or would readdress it without the user's consent.
     private func placeInTemporaryQueue(_ address: Address, _ topology: VhostTopology) -> Decision {
         guard let queue = plan.source else { return .stays(.unroutable) }
         let returnDecision = place(address, in: queue, topology)
@@ -211,20 +223,26 @@ package struct MoveRouter: Sendable {
 
     /// The queue to send a message back to; nil unless all of its recorded origins name the same usable queue.
     private func origin(of address: Address, _ topology: VhostTopology) -> QueueBehaviour? {
-        let names = Set(
-            address.origins.map { origin -> ExactName? in
-                switch origin {
-                case .queue(let name, let vhost): vhost == nil || vhost.exact == topology.vhost.exact ? name.exact : nil
-                case .routed: onlyQueue(reachedBy: address.exchange, address.keys, topology)
-                }
-            })
+        func queueName(of origin: MessageFailure.Origin) -> ExactName? {
+            switch origin {
+            case .queue(let name, let vhost):
+                let isInTargetVhost = vhost == nil || vhost.exact == topology.vhost.exact
+                return isInTargetVhost ? name.exact : nil
+            case .routed: return onlyQueue(reachedBy: address.exchange, address.keys, topology)
+            }
+        }
+        // An origin that cannot be resolved is in the set as nil, so it never agrees with the others.
+        let names = Set(address.origins.map(queueName(of:)))
         guard names.count == 1, let name = names.first ?? nil else { return nil }
         let isSourceQueue = name == plan.order.from.name.exact
         guard !isSourceQueue, !isTail(name), let queue = topology.behaviour(of: name) else { return nil }
+        // A stream is not a valid target, because it drops headers that are lists or tables.
         guard queue.queue.type != .stream else { return nil }
         return queue
     }
 
+    /// The one queue that these keys reach from the exchange, not counting tails. Nil if they reach none or several, or
+    /// if the route is not certain.
     private func onlyQueue(reachedBy exchange: ExactName?, _ keys: [RoutingKey], _ topology: VhostTopology)
         -> ExactName?
     {
@@ -242,16 +260,21 @@ package struct MoveRouter: Sendable {
         return route.isExact && queues.count == 1 ? queues[0] : nil
     }
 
-    /// The ways to publish a message so that it reaches one queue and no other, the best first.
+    /// The ways to publish a message so that it reaches the queue `name` and no other, the best first. Each has the
+    /// permission that it requires, and its effect on the message's dead-letter route.
+    ///
+    /// The default exchange delivers a copy to every queue that a key names, so the ways that use it leave out such
+    /// keys.
     private func ways(for address: Address, to name: ExactName, _ topology: VhostTopology) -> [Placement] {
         func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
         let queueNameKey = Array(name.wrappedValue.utf8)
         let key = address.keys.first
         let ccKeys = Array(address.keys.dropFirst())
         let hadDefaultExchange = (address.exchange ?? "") == ""
-        let viaDefault: Placement.Change = hadDefaultExchange ? .none : .exchange
+        let changeByDefaultExchange: Placement.Change = hadDefaultExchange ? .none : .exchange
         var ways: [Placement] = []
-        // First choice: the original exchange with the original keys.
+        // First choice: the original exchange with the original keys, if they reach only this queue and a client can
+        // publish to that exchange.
         if let key, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion,
             onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
             topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
@@ -263,31 +286,37 @@ package struct MoveRouter: Sendable {
             ways.append(
                 Placement(
                     exchange: "", key: key, blindCopies: ccKeys.filter(namesNoQueue) + [queueNameKey],
-                    change: viaDefault))
+                    change: changeByDefaultExchange))
         }
         // Last resort: the default exchange with the queue's name as the key.
         ways.append(
             Placement(
                 exchange: "", key: queueNameKey, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
-                change: key == queueNameKey ? viaDefault : .key))
+                change: key == queueNameKey ? changeByDefaultExchange : .key))
         return ways.map { way in
             var way = way
             way.permission = permission(for: way, topology)
-            way.deadLetters = topology.deadLetterChange(in: name, from: key == nil ? nil : address.keys, to: way.keys)
+            let oldKeys = address.keys.isEmpty ? nil : address.keys
+            way.deadLetters = topology.deadLetterChange(in: name, from: oldKeys, to: way.keys)
             return way
         }
     }
 
+    /// Chooses the best permitted way to publish a message to one queue. The message stays if no way is permitted, or
+    /// if its dead letter would be dropped afterwards and the user has not accepted that.
     private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
         let name = queue.queue.name.exact
         let ways = ways(for: address, to: name, topology)
         let permittedWays = ways.filter(isPermitted)
-        // Prefer the way that changes the route of the message's dead letter least.
+        // Prefer the way that changes the route of the message's dead letter least. In a tie, the earlier way wins.
         guard var way = permittedWays.min(by: { $0.deadLetters < $1.deadLetters }) else {
             return .stays(.notPermitted)
         }
-        guard way.deadLetters != .dropped || mayLoseDeadLetterRoute(address) else { return .stays(.deadLetterRoute) }
-        way.lacksPermission = !isPermitted(ways[0])
+        guard way.deadLetters != .dropped || userAcceptsLostDeadLetterRoute(address) else {
+            return .stays(.deadLetterRoute)
+        }
+        let firstChoice = ways[0]
+        way.lacksPermission = !isPermitted(firstChoice)
         way.losesRetryRoute = losesRetryRoute(address, by: way, to: name, topology)
         way.setTargetQueues([queue], plan)
         return .goes(way)
@@ -306,8 +335,9 @@ package struct MoveRouter: Sendable {
     }
 
     /// Whether the user was told that a message's dead letter may reach no queue afterwards.
-    private func mayLoseDeadLetterRoute(_ address: Address) -> Bool {
+    private func userAcceptsLostDeadLetterRoute(_ address: Address) -> Bool {
         let order = plan.order
+        // A restore warns of this beforehand. A conversion checked each message on its way to the temporary queue.
         if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
         // If a framework did not record a message's original routing key, that key cannot be restored. The user saw the
         // warning if they reviewed the listed messages.

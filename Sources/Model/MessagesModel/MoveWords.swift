@@ -36,7 +36,8 @@ extension MoveOrder {
             }
         let filter = selection.isEmpty ? "" : " with \(selection.text)"
         if target == .origin, !keeps {
-            return "Send \(source == .queue ? messages : "up to \(messages)")\(filter) back to where they failed."
+            let amount = source == .queue ? messages : "up to \(messages)"
+            return "Send \(amount)\(filter) back to where they failed."
         }
         let verb = keeps ? "Copy" : "Move"
         return "\(verb) \(messages)\(filter) to \(target.words)."
@@ -54,6 +55,7 @@ extension MoveTally {
     /// The result of the move, as the end of a sentence.
     package func summary(for order: MoveOrder) -> String {
         var parts = [headline(order)]
+        // Only a move by a shovel has an estimated count, and a shovel replaces the routing key.
         if isEstimate { parts.append("their routing key is now \(order.target.words)") }
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
         parts += clausesAboutUnsearchedMessages(order)
@@ -62,7 +64,8 @@ extension MoveTally {
         parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
-        if moved == 0, !isEstimate, parts.count == 1 { parts.append(reasonForNothing(order)) }
+        let hasOnlyHeadline = parts.count == 1
+        if moved == 0, !isEstimate, hasOnlyHeadline { parts.append(reasonWhyNothingMoved(order)) }
         return parts.joined(separator: "; ")
     }
 
@@ -101,7 +104,7 @@ extension MoveTally {
         return parts
     }
 
-    private func reasonForNothing(_ order: MoveOrder) -> String {
+    private func reasonWhyNothingMoved(_ order: MoveOrder) -> String {
         if order.isRestore { return "the file has none left to restore" }
         return order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
     }
@@ -109,7 +112,7 @@ extension MoveTally {
     /// Whether every selected message was moved.
     package var isComplete: Bool {
         let onlyUnselectedStay = staying.keys.allSatisfy { $0 == .unselected }
-        return problem == nil && unsure + beyondLimit == 0 && onlyUnselectedStay && nextLine == nil
+        return problem == nil && unsure == 0 && beyondLimit == 0 && onlyUnselectedStay && nextLine == nil
     }
 }
 

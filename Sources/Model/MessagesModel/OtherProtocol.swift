@@ -59,26 +59,33 @@ package enum OtherProtocol: CaseIterable, Sendable {
     /// feed the source.
     private static let maxAskedConnections = 20
 
-    /// The protocols of the clients that use these queues or exchanges, or any queue or exchange upstream of them.
+    /// The protocols other than AMQP 0-9-1 over which messages may have reached these queues or exchanges. They are
+    /// inferred from the clients that use them, or that use any queue or exchange upstream of them. Only RabbitMQ is
+    /// checked; for another broker the result is empty.
+    ///
+    /// - Parameters:
+    ///   - areQueues: Whether `sources` are the names of queues, rather than of exchanges.
+    ///   - known: The vhost's topology, if the caller has already read it.
     static func usedByClients(
         feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
         known: VhostTopology? = nil
     ) async throws(EndpointError) -> Set<OtherProtocol> {
         guard try await endpoint.capabilities().product == .rabbitMQ else { return [] }
         let connections = try await connectionsOfOtherProtocols(in: vhost, at: endpoint)
-        func isSubscription(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
+        func isMQTTQueue(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
         guard !connections.isEmpty else {
-            let includesSubscription = areQueues && sources.contains(where: isSubscription)
-            return includesSubscription ? [.mqtt] : []
+            // The queue of an MQTT subscriber can hold messages even if no MQTT client is connected now.
+            let includesMQTTQueue = areQueues && sources.contains(where: isMQTTQueue)
+            return includesMQTTQueue ? [.mqtt] : []
         }
         let topology = if let known { known } else { try await VhostTopology.read(vhost, at: endpoint) }
         let upstream = topology.upstream(of: sources, areQueues: areQueues)
         var protocols: Set<OtherProtocol> = []
         // The management API does not report which exchange MQTT clients use, so it may be any topic exchange.
         let hasTopic = upstream.exchanges.contains { topology.exchange($0.wrappedValue)?.type == "topic" }
-        let hasSubscription = upstream.queues.contains { isSubscription($0.wrappedValue) }
+        let hasMQTTQueue = upstream.queues.contains { isMQTTQueue($0.wrappedValue) }
         let mayHaveMQTTPublisher = hasTopic && connections.contains(where: \.isMQTT)
-        if hasSubscription || mayHaveMQTTPublisher { protocols.insert(.mqtt) }
+        if hasMQTTQueue || mayHaveMQTTPublisher { protocols.insert(.mqtt) }
         if connections.contains(where: { $0.protocol == "stream" }),
             sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream })
         {
@@ -105,7 +112,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
     }
 
     /// Whether one of these AMQP 1.0 connections may have a link to an upstream queue or exchange. If their links
-    /// cannot be read, such a link is assumed.
+    /// cannot be read, or there are too many connections to ask, such a link is assumed.
     private static func hasLink(
         of connections: [ConnectionInfo], to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>),
         at endpoint: any Inspecting
@@ -135,9 +142,12 @@ package enum OtherProtocol: CaseIterable, Sendable {
     ) -> Bool {
         if let queue = link.queue { return upstream.queues.contains(queue.exact) }
         let parts = (link.address ?? "").split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count > 2, let name = String(parts[2]).removingPercentEncoding, !name.isEmpty,
-            let objects = ["queues": upstream.queues, "exchanges": upstream.exchanges][parts[1]]
-        else { return true }
-        return objects.contains(name.exact)
+        // The address begins with a slash, so the first part is empty.
+        guard parts.count > 2, let name = String(parts[2]).removingPercentEncoding, !name.isEmpty else { return true }
+        switch parts[1] {
+        case "queues": return upstream.queues.contains(name.exact)
+        case "exchanges": return upstream.exchanges.contains(name.exact)
+        default: return true
+        }
     }
 }

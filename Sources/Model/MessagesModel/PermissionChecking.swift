@@ -30,8 +30,10 @@ package protocol PermissionChecking: MessageMoving {
 }
 
 extension PermissionChecking {
-    /// Checks a plan that sends messages back to where they failed. Returns a reason not to read them at all if they
-    /// could not be published and requeueing them could drop them. Otherwise returns nil.
+    /// Checks a plan that sends messages back to where they failed, before any message is read.
+    ///
+    /// This matters only if requeueing could drop a message, because each message that is read must then be published.
+    /// - Returns: Why the messages could not be published (a missing permission or a full origin), or else nil.
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }

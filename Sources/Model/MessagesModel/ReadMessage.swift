@@ -97,7 +97,7 @@ package struct ReadMessage: Hashable, Sendable {
         return properties.headers?[MoveOrder.originalExchangeHeader]?.text ?? exchange
     }
 
-    /// About how much memory it takes, bytes.
+    /// An estimate of the memory that the message takes, in bytes.
     package var weight: Int {
         // The header is kept twice, as bytes and as decoded properties, which are several times larger.
         let headerBytes = 4 * header.count
@@ -125,8 +125,10 @@ package struct ReadMessage: Hashable, Sendable {
     package var headerFields: [Field] {
         func fields(_ value: FieldValue, _ name: String) -> [Field] {
             switch value {
-            case .table(let table) where !table.isEmpty: table.pairs.flatMap { fields($0.value, "\(name).\($0.name)") }
-            case .array(let values) where !values.isEmpty: values.enumerated().flatMap { fields($1, "\(name)[\($0)]") }
+            case .table(let table) where !table.isEmpty:
+                table.pairs.flatMap { pair in fields(pair.value, "\(name).\(pair.name)") }
+            case .array(let values) where !values.isEmpty:
+                values.enumerated().flatMap { index, element in fields(element, "\(name)[\(index)]") }
             default: [Field(name: name, value: value)]
             }
         }
@@ -144,6 +146,7 @@ package struct ReadMessage: Hashable, Sendable {
         case "exchange": return exchange
         case "reason": return failure?.reason
         case "origin": return failure?.originName
+        // Without an `error` header, use the error that a framework has recorded elsewhere.
         case "error": return properties.headers?[name]?.words ?? error
         default:
             if let header = properties.headers?[name] { return header.words }
@@ -176,7 +179,8 @@ package struct ReadMessage: Hashable, Sendable {
         }
     }
 
-    /// The time that its age counts from: its timestamp, else when it was last dead-lettered; seconds since 1970.
+    /// The time from which the message's age is measured, in seconds since 1970: its `timestamp` property if that is
+    /// plausible, or else the time in its latest `x-death` entry.
     package var since: Int? { properties.timestamp.flatMap { FieldValue.timestamp($0).seconds } ?? deaths.first?.time }
 }
 

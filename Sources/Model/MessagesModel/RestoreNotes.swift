@@ -22,13 +22,18 @@ package struct RestoreNotes: Sendable {
     /// The path of the note that holds the number of the first unconfirmed line, at which the same restore resumes.
     /// Each combination of file version, target and selection has its own note.
     package let progressPath: String
+    /// The path of the note that holds the ``History``.
     private let historyPath: String
+    /// The path of the note that holds the ``restoredLines``.
     private let linesPath: String
     private let history: History?
     /// Whether the part of the file that existed at the latest restore has changed since.
     private var isEdited = false
+    /// The file's identity at its first restore, which stays valid while messages are only appended. For a file that is
+    /// new or was edited, it is the current identity.
     private let firstIdentity: String
     private let reader: MessageFileReader
+    /// The target of this restore, as text for a later warning.
     private let target: String
 
     /// Reads the notes about a file. `broker` is the address of the target's broker.
@@ -36,20 +41,22 @@ package struct RestoreNotes: Sendable {
     package init(_ file: RestoreFile, reader: MessageFileReader, _ order: MoveOrder, on broker: String)
         throws(MessageFileError)
     {
-        func path(_ subject: String...) -> String { file.notes + "/" + subject.joined(separator: "\n").stableHash }
+        // A note's file name is the hash of everything that the note is specific to.
+        func notePath(_ keys: String...) -> String { file.notes + "/" + keys.joined(separator: "\n").stableHash }
         self.reader = reader
         // Identify the file by the save time and the queue of its first message, which stay the same even if an editor
         // replaces the file.
         let firstMessage = try? MessageFileReader(path: file.path).next()
         let firstSave = both(firstMessage?.savedAt, firstMessage?.queue.name).map { "\($0) \($1)" }
-        historyPath = path(firstSave ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
+        historyPath = notePath(firstSave ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
         history = Self.read(historyPath)
+        // A file that has changed was either appended to or edited. Only an edit changes the checksum of the old part.
         if let history, history.identity != reader.identity {
             isEdited = try reader.checksum(upTo: history.checksum.bytes) != history.checksum
         }
         firstIdentity = (isEdited ? nil : history?.firstIdentity) ?? reader.identity
-        progressPath = path(reader.identity, broker, order.from.vhost, "\(order.target)", order.selection.text)
-        linesPath = path(firstIdentity, broker, order.from.vhost, "\(order.target)") + ".lines"
+        progressPath = notePath(reader.identity, broker, order.from.vhost, "\(order.target)", order.selection.text)
+        linesPath = notePath(firstIdentity, broker, order.from.vhost, "\(order.target)") + ".lines"
         let filter = order.selection.isEmpty ? "" : " with the filter \(order.selection.text)"
         let part = order.listed.isEmpty ? "" : "in part "
         target = "\(part)to \(order.target.words) in vhost \(order.from.vhost) on \(broker)\(filter)"
@@ -65,7 +72,8 @@ package struct RestoreNotes: Sendable {
     /// file since its first restore, these are the ``restoredLines``. Otherwise no lines are skipped.
     package var skippedLines: IndexSet { firstIdentity == reader.identity ? [] : restoredLines }
 
-    /// Notes that this restore is about to publish messages.
+    /// Records the file's current version and the target as its latest restore. Call this before the first message is
+    /// published.
     package func recordRestore() throws(MessageFileError) {
         let latest = History(
             firstIdentity: firstIdentity, identity: reader.identity, checksum: try reader.checksum(upTo: reader.size),
@@ -91,14 +99,15 @@ package struct RestoreNotes: Sendable {
         }
     }
 
-    /// The reasons why restoring a file may duplicate messages. There are none for an unreadable file, because its
-    /// restore reports that error.
+    /// The warnings to show before a file is restored: that lines will be skipped, or that messages may be duplicated.
+    /// There are none for an unreadable file, because its restore reports that error.
     package static func warnings(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [String] {
         guard let reader = try? MessageFileReader(path: file.path),
             let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
         else { return [] }
         var warnings: [String] = []
-        let skippedCount = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
+        let skipsRestoredLines = order.isRestore && file.firstLine == nil
+        let skippedCount = skipsRestoredLines ? notes.skippedLines.count : 0
         if skippedCount > 0 {
             warnings.append(
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
@@ -110,6 +119,7 @@ package struct RestoreNotes: Sendable {
             warnings.append(
                 "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
         }
+        // A ``TakenFile`` records exactly which lines were restored, so it gets a count instead of the warning above.
         let restoredLines = TakenFile(path: file.path)?.restored ?? []
         let duplicateCount = order.listed.compactMap(\.offset).count(where: restoredLines.contains)
         if duplicateCount > 0 {
@@ -126,7 +136,9 @@ package struct RestoreNotes: Sendable {
     /// Whether a restore continues an earlier one, because it begins at or after the line at which that one stopped.
     private func isResumed(by file: RestoreFile) -> Bool {
         guard let nextLine, nextLine > 1 else { return false }
-        return nextLine <= (file.firstLine ?? nextLine)
+        // Without a first line, a restore resumes where the earlier one stopped.
+        guard let firstLine = file.firstLine else { return true }
+        return firstLine >= nextLine
     }
 }
 
@@ -139,7 +151,8 @@ extension String {
         return String(hash, radix: 16)
     }
 
-    /// The start of the text, with only characters that are safe in a shell and in any file system.
+    /// The text as a file name: shortened, and with characters that are unsafe in a shell or a file system replaced by
+    /// hyphens.
     package var asFileName: String {
         let maxLength = 80
         let safeText = replacing(/[^A-Za-z0-9._]+/, with: "-")

@@ -57,6 +57,7 @@ package struct SavedMessage: Hashable, Sendable {
         }
         var properties = line.properties?.value ?? BasicProperties()
         if let headers = line.headers { properties.headers = FieldTable(headers.map(\.pair)) }
+        // `properties_base64` takes precedence, and is used as it is.
         let wire = line.propertiesBase64.map(Array.init) ?? Self.wireBytes(of: properties)
         if line.propertiesBase64 == nil { try Self.validate(properties, encodedSize: wire.count) }
         self.init(
@@ -94,14 +95,17 @@ package struct SavedMessage: Hashable, Sendable {
         let hasControlCharacters = body.contains { $0 < UInt8(ascii: "\t") }
         let bodyText = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
+        // The key and the properties are also stored as Base64 if their readable form would not restore every byte.
+        let isKeyExact = keyText.utf8.elementsEqual(key)
+        let arePropertiesExact = Self.wireBytes(of: decodedProperties) == properties
         return try encoder.encode(
             Line(
                 vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
-                routingKeyBase64: keyText.utf8.elementsEqual(key) ? nil : Data(key),
+                routingKeyBase64: isKeyExact ? nil : Data(key),
                 isSafetyCopy: isSafetyCopy ? true : nil, savedAt: savedAt,
                 properties: Properties(value: decodedProperties),
                 headers: decodedProperties.headers?.pairs.map(Entry.init),
-                propertiesBase64: Self.wireBytes(of: decodedProperties) == properties ? nil : Data(properties),
+                propertiesBase64: arePropertiesExact ? nil : Data(properties),
                 body: bodyText,
                 bodyBase64: bodyText == nil ? Data(body) : nil))
     }
@@ -118,6 +122,7 @@ package struct SavedMessage: Hashable, Sendable {
 
         init(_ text: String) { self.text = text }
 
+        /// Runs `decode`, and turns any error into a flaw that the user can understand.
         fileprivate static func translatingErrors<Value>(_ decode: () throws -> Value) throws(Flaw) -> Value {
             do { return try decode() } catch DecodingError.keyNotFound(let key, _) {
                 throw Flaw("it has no \(key.stringValue)")
@@ -216,6 +221,7 @@ private struct Entry: Codable {
         func read<Value: Decodable>(_ key: CodingKeys = .value) throws -> Value {
             try fields.decode(Value.self, forKey: key)
         }
+        // A number may have been written as a string.
         func number<Number: Decodable & LosslessStringConvertible>() throws -> Number {
             let numberFromText = (try? read() as String).flatMap(Number.init)
             return try numberFromText ?? read()
@@ -252,8 +258,9 @@ private struct Entry: Codable {
 
     func encode(to encoder: any Encoder) throws {
         var fields = encoder.container(keyedBy: CodingKeys.self)
-        func write(_ number: some Encodable, isSafe: Bool) throws {
-            if isSafe {
+        // Writes a JSON number if every reader would preserve it, and a string otherwise.
+        func write(_ number: some Encodable, fitsJSON: Bool) throws {
+            if fitsJSON {
                 try fields.encode(number, forKey: .value)
             } else {
                 try fields.encode(value.words, forKey: .value)
@@ -266,10 +273,10 @@ private struct Entry: Codable {
         switch value {
         case .boolean(let flag): try fields.encode(flag, forKey: .value)
         case .int8, .uint8, .int16, .uint16, .int32, .uint32: try fields.encode(value.integer, forKey: .value)
-        case .int64(let number): try write(number, isSafe: number.magnitude < exactDoubleLimit)
-        case .timestamp(let number): try write(number, isSafe: number < exactDoubleLimit)
-        case .float(let number): try write(number, isSafe: number.isNormal)
-        case .double(let number): try write(number, isSafe: number.isNormal)
+        case .int64(let number): try write(number, fitsJSON: number.magnitude < exactDoubleLimit)
+        case .timestamp(let number): try write(number, fitsJSON: number < exactDoubleLimit)
+        case .float(let number): try write(number, fitsJSON: number.isNormal)
+        case .double(let number): try write(number, fitsJSON: number.isNormal)
         case .decimal(let scale, let digits):
             try fields.encode(scale, forKey: .scale)
             try fields.encode(digits, forKey: .value)

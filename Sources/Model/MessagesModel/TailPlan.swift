@@ -34,7 +34,8 @@ package struct TailPlan: Hashable, Sendable {
         self.uncopiedBindingCount = uncopiedBindingCount
     }
 
-    /// Why an exchange cannot be tailed in any way; nil if it can.
+    /// Why an exchange cannot be tailed in any way; nil if it can. Only the four standard types are known to deliver a
+    /// copy to an additional binding without taking the message from another queue.
     package static func refusal(of exchange: ExchangeInfo) -> String? {
         if exchange.name.isEmpty { return "the default exchange allows no bindings, so its messages cannot be copied" }
         guard let type = exchange.type, !["direct", "fanout", "topic", "headers"].contains(type) else { return nil }
@@ -46,13 +47,15 @@ package struct TailPlan: Hashable, Sendable {
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
         var exchange = try await findExchange(order.exchange, at: endpoint)
         if order.takesUnroutable {
+            // Such a tail adds a catch-all binding, which must not divert messages from any alternate exchange. A
+            // policy can set one too, so store the effective one in the arguments, where the initialiser checks it.
             let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
             let broker = try await endpoint.capabilities()
             let index = PolicyIndex(policies, on: broker)
             exchange.arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
-            try checkSources(
-                index.definition(exchange.policy, in: exchange.vhost),
-                incoming: broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : [])
+            let policySettings = index.definition(exchange.policy, in: exchange.vhost)
+            let incoming = broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : []
+            try checkSources(policySettings, incoming: incoming)
         }
         return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))
     }
@@ -61,7 +64,8 @@ package struct TailPlan: Hashable, Sendable {
     ///
     /// This can happen in two ways. Federation copies the binding to the upstream exchange. And LavinMQ 2.9 uses an
     /// exchange's alternate whenever no queue is reached, even if the message has followed a binding to the tailed
-    /// exchange. `incoming` are those exchange-to-exchange bindings.
+    /// exchange. `settings` is the definition of the tailed exchange's policy, and `incoming` are the bindings to it
+    /// from other exchanges.
     static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
         if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
             throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
@@ -71,6 +75,7 @@ package struct TailPlan: Hashable, Sendable {
         }
     }
 
+    /// Finds an exchange by paging through those whose names contain its name.
     private static func findExchange(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError)
         -> ExchangeInfo
     {
@@ -86,7 +91,7 @@ package struct TailPlan: Hashable, Sendable {
         }
     }
 
-    /// Plans from the bindings that lead from the exchange.
+    /// Plans the tail's bindings. `allBindings` are the existing bindings whose source is the exchange.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the tail would take messages from a queue or delete the
     ///   exchange, or if the key does not fit the exchange.
     package init(_ order: TailOrder, _ exchange: ExchangeInfo, bindings allBindings: [BindingInfo])
@@ -116,7 +121,8 @@ package struct TailPlan: Hashable, Sendable {
         self.init(bindings: toQueues, uncopiedBindingCount: toExchanges.subtracting(toQueues).count)
     }
 
-    /// The bindings that match exactly the messages that match both `key` and one of the originals.
+    /// The bindings that select exactly those messages that match both the tail's `key` and one of the `originals`. An
+    /// empty key matches all messages. `type` is the type of the exchange.
     private static func copies(
         of originals: [BindingInfo], type: String, key: String
     ) throws(EndpointError) -> Set<Binding> {
@@ -124,6 +130,7 @@ package struct TailPlan: Hashable, Sendable {
         let keys = originals.map { type == "fanout" ? "" : $0.routingKey }.distinctNames
         if key.isEmpty { return Set(keys.map { Binding(key: $0) }) }
         if type == "direct" { return keys.contains(name: key) ? [Binding(key: key)] : [] }
+        // For a topic exchange, bind the overlap of the key with each original pattern.
         var copies: Set<Binding> = []
         for bindingKey in keys {
             guard let sharedPatterns = TopicOverlap.patterns(bindingKey, key) else {
@@ -134,7 +141,10 @@ package struct TailPlan: Hashable, Sendable {
         return copies
     }
 
-    /// The binding that matches every message with the key, routable or not.
+    /// The binding that matches every message with the key, routable or not. `isBound` says whether the exchange has
+    /// bindings other than those of tails.
+    /// - Throws: If the binding would divert messages or cause the exchange to be deleted, or if a direct exchange is
+    ///   given no key.
     private static func catchAllBinding(_ key: String, _ exchange: ExchangeInfo, isBound: Bool) throws(EndpointError)
         -> Binding
     {

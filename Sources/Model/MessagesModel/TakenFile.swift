@@ -27,7 +27,7 @@ package struct TakenFile: Sendable {
         try save()
     }
 
-    /// The files in a directory that have a marker, the oldest first.
+    /// The files in a directory that have a marker, sorted by name.
     package static func all(in directory: String) -> [TakenFile] {
         // There is no directory before the first copy.
         let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
@@ -36,6 +36,7 @@ package struct TakenFile: Sendable {
         }
     }
 
+    /// Writes the ``restored`` lines to the marker file.
     package func save() throws(MessageFileError) {
         do { try restored.lineRanges.write(toFile: path + Self.suffix, atomically: true, encoding: .utf8) } catch {
             throw MessageFileError(cannot: "write", path + Self.suffix)

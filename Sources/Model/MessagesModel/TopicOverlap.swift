@@ -6,11 +6,13 @@ struct TopicOverlap {
     private var stepsLeft = 2_000
     private var sharedPatterns: Set<[Substring]> = []
 
-    /// Patterns that together match exactly the shared keys; nil if they are too many or too long for a binding.
+    /// The patterns that together match exactly the keys that both patterns match; empty if there are no such keys. Nil
+    /// if the search runs out of steps, or if a result is too long for a binding key.
     static func patterns(_ one: String, _ other: String) -> Set<String>? {
         var overlap = TopicOverlap()
         overlap.walk(words(one), words(other), after: [])
-        // Discard the pattern of one empty word. It would be joined to "", which is the key with no words at all.
+        // Discard the pattern that consists of one empty word. It cannot be written as a binding key, because "" means
+        // a key with no words at all.
         let patterns = Set(overlap.sharedPatterns.subtracting([[""]]).map { $0.joined(separator: ".") })
         let isComplete = overlap.stepsLeft >= 0
         let maxKeyBytes = 255
@@ -22,14 +24,16 @@ struct TopicOverlap {
         pattern.isEmpty ? [] : pattern.split(separator: ".", omittingEmptySubsequences: false)[...]
     }
 
-    /// Matches the remaining words of both patterns against each other. `shared` is the common pattern built so far.
+    /// Matches the remaining words of both patterns against each other, and adds each complete match to
+    /// ``sharedPatterns``. `shared` is the common pattern built so far.
     private mutating func walk(_ one: Words, _ other: Words, after shared: [Substring]) {
         stepsLeft -= 1
         guard stepsLeft >= 0 else { return }
         switch (one.first, other.first) {
         case (nil, nil): sharedPatterns.insert(shared)
         case ("#", "#"):
-            // Both patterns are at a `#`, so the shared pattern gets a `#` too. Then try ending each of the two first.
+            // Both patterns are at a `#`, so the shared pattern gets a `#` too. Either `#` may then end first, so try
+            // both.
             let shared = shared.last == "#" ? shared : shared + ["#"]
             walk(one.dropFirst(), other, after: shared)
             walk(one, other.dropFirst(), after: shared)

@@ -31,6 +31,8 @@ package struct UnpackedBody: Hashable, Sendable {
         isCut = result.isCut
     }
 
+    /// Inflates the body with zlib, up to ``limit`` bytes. Returns nil if the data is damaged, or is not in the format
+    /// that `windowBits` selects.
     private static func unpack(_ message: ReadMessage, windowBits: Int32) -> (bytes: [UInt8], isCut: Bool)? {
         // Allocate the stream on the heap, because zlib stores its address.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
@@ -52,6 +54,8 @@ package struct UnpackedBody: Hashable, Sendable {
             count = Int(stream.pointee.total_out)
         }
         if status == Z_STREAM_END { return (bytes, false) }
+        // The compressed data has not ended. That is expected if the output is full, or if only the start of the body
+        // was kept.
         let endsEarly = bytes.count == limit || message.isCut
         return status == Z_OK && endsEarly ? (bytes, true) : nil
     }

@@ -9,6 +9,7 @@ extension VhostTopology {
         let paths = paths(to: queue)
         return paths.keys.sorted().map(\.wrappedValue).filter { name in
             guard let exchange = routingExchange(name), exchange.info.internal != true else { return false }
+            // A plugin or a headers exchange does not route by key alone, so assume that it may reach other queues.
             if route(from: name, keys: nil).passesPlugin || exchange.type == "headers" { return true }
             return (paths[name.exact] ?? []).contains { isShared($0, in: exchange, towards: queue) }
         }
@@ -16,24 +17,29 @@ extension VhostTopology {
 
     /// Whether a message that follows a binding towards a queue may also follow one that leads elsewhere.
     private func isShared(_ binding: BindingInfo, in exchange: RoutingExchange, towards queue: String) -> Bool {
-        guard exchange.type == "fanout" || binding.routingKey.exact != queue.exact else { return false }
-        return exchange.bindings.contains {
-            leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
+        // A message whose routing key is the queue's name can use the default exchange instead.
+        let canUseDefaultExchange = exchange.type != "fanout" && binding.routingKey.exact == queue.exact
+        guard !canUseDefaultExchange else { return false }
+        return exchange.bindings.contains { other in
+            leadsElsewhere(other, than: queue) && other.overlaps(binding, in: exchange)
         }
     }
 
     /// The bindings that lead to a queue, directly or through other exchanges, grouped by their source exchange.
+    /// Bindings from the temporary exchange of a conversion are left out.
     func paths(to queue: String) -> [ExactName: [BindingInfo]] {
         var paths: [ExactName: [BindingInfo]] = [:]
         var pendingBindings = bindings(to: queue, isQueue: true)
         while let binding = pendingBindings.popLast() {
             guard !binding.source.isOfConversion else { continue }
-            if paths[binding.source.exact] == nil { pendingBindings += bindings(to: binding.source, isQueue: false) }
+            let isNewExchange = paths[binding.source.exact] == nil
+            if isNewExchange { pendingBindings += bindings(to: binding.source, isQueue: false) }
             paths[binding.source.exact, default: []].append(binding)
         }
         return paths
     }
 
+    /// Whether a binding may lead to any queue other than this one, not counting the temporary queues of tails.
     private func leadsElsewhere(_ binding: BindingInfo, than queue: String) -> Bool {
         let reachedQueues =
             binding.destinationType == .queue
@@ -43,7 +49,7 @@ extension VhostTopology {
 }
 
 extension BindingInfo {
-    /// Whether one routing key can match both bindings.
+    /// Whether one routing key can match both bindings. It is true wherever that cannot be ruled out.
     fileprivate func overlaps(_ other: BindingInfo, in exchange: RoutingExchange) -> Bool {
         switch exchange.type {
         case "direct": routingKey.exact == other.routingKey.exact

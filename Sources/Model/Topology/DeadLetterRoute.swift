@@ -15,10 +15,12 @@ package struct DeadLetterRoute: Sendable {
 }
 
 extension RoutingTable {
-    /// The routes of a queue's dead letters through its dead-letter exchange.
+    /// The routes of a queue's dead letters through its dead-letter exchange, one for each routing key that they can
+    /// have.
     ///
     /// - Parameter key: The queue's dead-letter routing key. If it is nil, each message keeps its own key, which cannot
     ///   be known for a message that arrived through a binding with wildcards.
+    /// - Parameter limit: The search of each route ends at this many queues.
     package func deadLetterRoutes(of queue: QueueID, exchange: String, key: String?, limit: Int) -> [DeadLetterRoute] {
         let exchange = ObjectID(vhost: queue.vhost, name: exchange)
         let deadLetterKeys: [String?] = if let key { [key] } else { keys(into: queue) }

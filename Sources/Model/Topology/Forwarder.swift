@@ -81,7 +81,8 @@ package struct Forwarder: Hashable, Sendable {
     /// The protocol with which a shovel publishes: "amqp091", "amqp10" or "local". Nil if its definition is not known.
     package var destinationProtocol: String? { definition.map { $0["dest-protocol"]?.stringValue ?? "amqp091" } }
 
-    /// Whether a shovel declares the queue at one of its ends if that is missing.
+    /// Whether this shovel declares the queue at `end` if it is missing. It does unless its definition marks that end
+    /// as predeclared. False if the end is an exchange.
     package func declares(_ end: End) -> Bool {
         let predeclaredKey = end == source ? "src-predeclared" : "dest-predeclared"
         return end.isQueue && definition?[predeclaredKey] != true
@@ -110,6 +111,7 @@ package struct Forwarder: Hashable, Sendable {
     package func consumes(_ queue: QueueID) -> Bool {
         guard let source, source.isLocal else { return false }
         if source.isQueue { return source.id == queue }
+        // The source is an exchange. A federation link consumes from a queue of its own in that exchange's vhost.
         guard kind == .exchangeLink, let exchange = destination?.id, queue.vhost.exact == source.id.vhost.exact else {
             return false
         }
@@ -119,6 +121,8 @@ package struct Forwarder: Hashable, Sendable {
 }
 
 extension Forwarder.End {
+    /// Creates an end whose host and vhost come from a URI of the form `scheme://user:password@host/vhost`. Returns nil
+    /// if the URI cannot be parsed.
     fileprivate init?(_ name: String, isQueue: Bool, at uri: String, defaultVhost: String) {
         // If there are several URIs, they are nodes of one cluster, so the first is enough.
         guard let parts = uri.prefixMatch(of: #/\w+://(?:[^/]*@)?(?<host>[^/?,]*)(?:/(?<vhost>[^?,]+))?/#) else {
@@ -130,9 +134,10 @@ extension Forwarder.End {
             isQueue: isQueue)
     }
 
+    /// Converts one end of a shovel. Returns nil if it lacks a valid URI, or names neither a queue nor an exchange.
     fileprivate init?(_ end: ShovelInfo.End) {
         var end = end
-        // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
+        // An AMQP 1.0 address is /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY (RabbitMQ, "AMQP 1.0").
         let address = (end.address ?? "").split(separator: "/").compactMap(\.removingPercentEncoding)
         if address.count == 2, address[0] == "queues" { end.queue = address[1] }
         if address.count >= 2, address[0] == "exchanges" {
@@ -142,7 +147,8 @@ extension Forwarder.End {
         // The default exchange delivers to the queue that the key names.
         if end.exchange == "", end.queue == nil { end.queue = end.key }
         guard let name = end.queue ?? end.exchange, let uri = end.uri else { return nil }
-        // Unlike a link, a shovel does not default to its own vhost (findings/shovel-uri-ignores-its-vhost.sh).
+        // If the URI names no vhost, a shovel uses "/" and not its own vhost, unlike a federation link
+        // (findings/shovel-uri-ignores-its-vhost.sh).
         self.init(name, isQueue: end.queue != nil, at: uri, defaultVhost: "/")
         key = isQueue ? nil : end.key
     }
@@ -162,6 +168,7 @@ extension RoutingTable {
     /// exchange, or is in a vhost that this table does not have.
     package func route(of forwarder: Forwarder) -> Route? {
         guard let end = forwarder.destination, end.isLocal else { return nil }
+        // A forwarder publishes to a queue through the default exchange, with the queue's name as the key.
         let exchange = end.isQueue ? ObjectID(vhost: end.id.vhost, name: "") : end.id
         let key = end.isQueue ? end.id.name : end.key
         guard exchanges[exchange] != nil else { return nil }

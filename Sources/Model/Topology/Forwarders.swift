@@ -42,22 +42,24 @@ package struct Forwarders: Sendable {
         async let parameterList = outcome { () async throws(EndpointError) in
             try await configuring?.runtimeParameters(vhost: nil) ?? []
         }
-        var lacksTag = false
-        func unlessRefused<Value>(_ list: Result<Value, EndpointError>, isOfPlugin: Bool) throws(EndpointError)
-            -> Value?
+        var lacksMonitoringTag = false
+        // Returns nil for a list that the broker refused, and rethrows any other error.
+        func unlessRefused<Value>(_ list: Result<Value, EndpointError>, needsMonitoringTag: Bool)
+            throws(EndpointError) -> Value?
         {
             guard case .failure(let error) = list, error.isRefusal else { return try list.get() }
-            if case .forbidden = error, isOfPlugin { lacksTag = true }
+            if case .forbidden = error, needsMonitoringTag { lacksMonitoringTag = true }
             return nil
         }
-        let shovels = try unlessRefused(await shovelList, isOfPlugin: true)
-        let links = try unlessRefused(await linkList, isOfPlugin: true)
-        let parameters = try unlessRefused(await parameterList, isOfPlugin: false)
+        let shovels = try unlessRefused(await shovelList, needsMonitoringTag: true)
+        let links = try unlessRefused(await linkList, needsMonitoringTag: true)
+        let parameters = try unlessRefused(await parameterList, needsMonitoringTag: false)
         var forwarders = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
         if shovels != nil || links != nil {
+            // Only an administrator is shown the shovels and links of every vhost.
             forwarders.isFiltered = try await endpoint.capabilities().user?.has(.administrator) == false
         }
-        if parameters == nil { forwarders.recordGapWithoutParameters(lacksMonitoringTag: lacksTag) }
+        if parameters == nil { forwarders.recordGapWithoutParameters(lacksMonitoringTag: lacksMonitoringTag) }
         return forwarders
     }
 
@@ -89,7 +91,8 @@ package struct Forwarders: Sendable {
         parameters.first { $0.matches(component: component, vhost: id.vhost, name: id.name) }?.value
     }
 
-    /// Sets a parameter, or clears it if its value is null.
+    /// Updates this value as if a parameter had been set on the broker, or cleared if its value is null. A shovel's
+    /// parameter also replaces or removes that shovel.
     package mutating func apply(_ parameter: ParameterInfo) {
         parameters.removeAll {
             $0.matches(component: parameter.component, vhost: parameter.vhost, name: parameter.name)
@@ -108,7 +111,8 @@ package struct Forwarders: Sendable {
         return copy
     }
 
-    /// The links of an exchange. `policy` is the definition of its policy.
+    /// The federation links that feed an exchange. If the broker does not list its links, they are derived from
+    /// `policy`, the definition of the exchange's policy.
     package func links(of exchange: ObjectID, policy: [String: JSONValue]) -> [Forwarder] {
         if let links { return links.filter { $0.kind == .exchangeLink && $0.destination?.id == exchange } }
         return upstreams(namedBy: policy, in: exchange.vhost).map { name in
@@ -118,12 +122,15 @@ package struct Forwarders: Sendable {
         }
     }
 
+    /// The value of an upstream's parameter, without passwords; nil if it is not known.
     private func upstreamDefinition(_ id: ObjectID) -> [String: JSONValue]? {
         guard case .object(let fields)? = value(of: Self.upstreamComponent, id)?.hidingPasswords else { return nil }
         return fields
     }
 
-    /// The upstreams that a policy federates from. A pattern is assumed to match every upstream.
+    /// The names of the upstreams that a policy federates from: its single upstream, or the members of its upstream
+    /// set. A pattern, or a set without a parameter such as the built-in "all", is assumed to cover every upstream of
+    /// the vhost.
     private func upstreams(namedBy policy: [String: JSONValue], in vhost: String) -> [String] {
         if let name = policy[Self.upstreamComponent]?.stringValue { return [name] }
         guard let set = (policy[Self.upstreamSetComponent] ?? policy["federation-upstream-pattern"])?.stringValue else {
@@ -133,7 +140,10 @@ package struct Forwarders: Sendable {
             let inVhost = parameters.filter { $0.component == Self.upstreamComponent && $0.vhost.exact == vhost.exact }
             return inVhost.map(\.name)
         }
-        return members.compactMap { if case .object(let fields) = $0 { fields["upstream"]?.stringValue } else { nil } }
+        return members.compactMap { member in
+            guard case .object(let fields) = member else { return nil }
+            return fields["upstream"]?.stringValue
+        }
     }
 }
 

@@ -62,7 +62,7 @@ package struct FrameworkProfile: Sendable {
     package var isTraceback = false
     package var origin: Origin?
 
-    /// Every profile. The last one has the names that many applications choose.
+    /// Every profile. The last one belongs to no framework, and has the names that many applications choose.
     package static let all = [
         // Celery, "Message Protocol" and "Configuration and defaults". A worker holds a task with an ETA until it is
         // due.
@@ -78,7 +78,7 @@ package struct FrameworkProfile: Sendable {
             name: "Dramatiq", names: [.schedulingQueue: [.suffix(".dq")], .errorQueue: [.suffix(".xq")]],
             schedulingSuffix: ".DQ", bodyPrefix: #"{"queue_name""#, task: .json(["actor_name"]),
             error: .json(["options", "traceback"]), isTraceback: true, origin: .queue(.json(["queue_name"]))),
-        // Symfony, "Messenger": the AMQP transport, retries and failures. Its workers poll.
+        // Symfony, "Messenger": the AMQP transport, retries and failures.
         FrameworkProfile(
             name: "Symfony Messenger", names: [.retryExchange: [.whole("delays")], .delayQueue: [.prefix("delay_")]]),
         // MassTransit, "Exceptions": error pipe; the constants are in `MessageHeaders`.
@@ -119,8 +119,9 @@ package struct FrameworkProfile: Sendable {
         let name = name.lowercased()
         // Splitting bytes is many times faster than splitting characters. Non-ASCII bytes count as letters.
         let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
-        lazy var words = name.utf8.split { $0 < 0x80 && !letters.contains($0) }.map { String(Substring($0)) }
-        for (part, profile) in namesByPurpose[purpose] ?? [] {
+        func isSeparator(_ byte: UInt8) -> Bool { byte < 0x80 && !letters.contains(byte) }
+        lazy var words = name.utf8.split(whereSeparator: isSeparator).map { String(Substring($0)) }
+        for (part, profileIndex) in namesByPurpose[purpose] ?? [] {
             let isMatch =
                 switch part {
                 case .word(let word): words.contains(word)
@@ -128,15 +129,15 @@ package struct FrameworkProfile: Sendable {
                 case .suffix(let suffix): name.hasSuffix(suffix)
                 case .whole(let whole): name == whole
                 }
-            if isMatch { return all[profile] }
+            if isMatch { return all[profileIndex] }
         }
         return nil
     }
 
     /// The name parts of all profiles by purpose, in the order of ``all``, each with the index of its profile. The
     /// table is precomputed because the diagnosis looks up every queue and exchange on each refresh.
-    private static let namesByPurpose: [Purpose: [(part: NamePart, profile: Int)]] = {
-        var table: [Purpose: [(part: NamePart, profile: Int)]] = [:]
+    private static let namesByPurpose: [Purpose: [(part: NamePart, profileIndex: Int)]] = {
+        var table: [Purpose: [(part: NamePart, profileIndex: Int)]] = [:]
         for (index, profile) in all.enumerated() {
             for (purpose, parts) in profile.names { table[purpose, default: []] += parts.map { ($0, index) } }
         }
@@ -149,9 +150,11 @@ package struct FrameworkProfile: Sendable {
         return profile.name != common.name
     }
 
-    /// The queue for which a scheduling queue holds tasks; nil if the name is not that of such a queue.
+    /// The queue for which a scheduling queue holds tasks, such as "default" for "default.DQ"; nil if the name is not
+    /// that of a scheduling queue.
     package static func workQueue(ofSchedulingQueue name: String) -> String? {
-        all.compactMap(\.schedulingSuffix).first(where: name.hasSuffix).map { String(name.dropLast($0.count)) }
+        guard let suffix = all.compactMap(\.schedulingSuffix).first(where: name.hasSuffix) else { return nil }
+        return String(name.dropLast(suffix.count))
     }
 
     /// The names that the scheduling queue of a queue may have.

@@ -55,22 +55,24 @@ extension Hazard {
     /// How far the clocks of publishers, brokers and this machine may differ, in seconds.
     static let clockMargin = 5 * 60
 
-    /// Whether a held message is known to have survived this hazard.
+    /// Whether the report proves that this hazard did not drop a message that was held and then requeued. False means
+    /// only that the message may have been dropped.
     package func isSurvived(after report: ReturnReport) -> Bool {
         switch self {
-        case .deliveryLimit(_, let counting): counting == .lostConnections
-        case .overDeliveryLimit: false
+        // A report describes a normal requeue, which is harmless if only lost connections count towards the limit.
+        case .deliveryLimit(_, let counting): return counting == .lostConnections
+        case .overDeliveryLimit: return false
         case .expiry(_, let notBefore):
-            report.isCountRestored || report.time + Self.clockMargin < (notBefore ?? 0)
+            if report.isCountRestored { return true }
+            let earliestExpiry = notBefore ?? 0
+            return report.time + Self.clockMargin < earliestExpiry
         case .overflow(let maxLength):
-            if let maxLength, !report.isCountRestored {
-                report.readyBefore + report.returned <= maxLength
-            } else {
-                report.isCountRestored
-            }
+            if report.isCountRestored { return true }
+            guard let maxLength else { return false }
+            return report.readyBefore + report.returned <= maxLength
         // A report exists only if the queue answered after the return, so the queue was not deleted.
-        case .deletion: true
-        case .unknownSetting, .unknownRelease: report.isCountRestored
+        case .deletion: return true
+        case .unknownSetting, .unknownRelease: return report.isCountRestored
         }
     }
 
@@ -79,6 +81,7 @@ extension Hazard {
     package func isSurvived(consumedWithin time: Duration) -> Bool {
         switch self {
         case .expiry(let milliseconds, _): time < .milliseconds(milliseconds)
+        // The messages were consumed, so it does not matter if the queue is deleted later.
         case .deletion: true
         case .deliveryLimit, .overDeliveryLimit, .overflow, .unknownSetting, .unknownRelease: false
         }

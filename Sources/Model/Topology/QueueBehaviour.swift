@@ -45,7 +45,10 @@ package struct QueueBehaviour: Sendable {
         var overheadBytes: Int?
 
         /// The bytes that a message counts towards `maxBytes`.
-        package func size(body: Int, properties: Int) -> Int { body + (overheadBytes.map { $0 + properties } ?? 0) }
+        package func size(body: Int, properties: Int) -> Int {
+            guard let overheadBytes else { return body }
+            return body + properties + overheadBytes
+        }
     }
 
     /// The longest time for which a message is held. It is below RabbitMQ's default consumer timeout of 30 minutes,
@@ -86,7 +89,8 @@ package struct QueueBehaviour: Sendable {
     /// Nil if the routes of dead letters are not known.
     private let topology: VhostTopology?
 
-    /// `queue` must have its effective policy definition. `nodes` gives the releases of its members.
+    /// `queue` must include its effective policy definition. `nodes` supplies the releases that its members run, and
+    /// `topology` the routes of its dead letters.
     package init(
         _ queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo] = [], in topology: VhostTopology? = nil
     ) {
@@ -110,17 +114,25 @@ package struct QueueBehaviour: Sendable {
 
     /// How often a message may be returned, and which returns count; nil if there is no limit.
     package var deliveryLimit: (limit: Int, counting: Hazard.Counting)? {
+        // Only quorum queues have a delivery limit, except on LavinMQ, where any queue can have one.
         guard isQuorum || broker.product == .lavinMQ else { return nil }
         let declaredLimit = rules["delivery-limit"]?.integerValue
+        // A negative limit means "no limit" on RabbitMQ 4, but RabbitMQ 3 treats it as 0.
         if let declaredLimit, declaredLimit < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
         // With statistics, RabbitMQ 4 reports the effective limit, so assume its default only if no limit is reported.
         let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
         let configuredLimit = declaredLimit ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
         let limits = [configuredLimit, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
         guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
-        guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
+        return (limit, deliveryCounting)
+    }
+
+    /// Which returns count towards the delivery limit on the releases that the queue's members run.
+    private var deliveryCounting: Hazard.Counting {
+        guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return .everyReturn }
         // Until all members run 4.3, even a 4.3 leader counts `basic.nack` as a failed delivery.
-        return (limit, broker.member(before: 4, 3).map { .olderMember(node: $0, release: $1) } ?? .lostConnections)
+        guard let member = broker.member(before: 4, 3) else { return .lostConnections }
+        return .olderMember(node: member.node, release: member.version)
     }
 
     /// The longest time for which a message that is put back stays unavailable, in milliseconds; nil if it is ready at
@@ -138,33 +150,37 @@ package struct QueueBehaviour: Sendable {
     /// What could take a message out of the queue because it was delivered and put back.
     ///
     /// - Parameter since: When the message was delivered, in seconds since 1970, if it is then held for a while. Nil if
-    ///   it is put back only after a failure.
+    ///   it is put back only after a failure, in which case the hazards of holding it are left out.
     package func hazards(returning message: Message = Message(), heldSince since: Int?) -> [Hazard] {
-        var hazards = unknowns + deliveryLimitHazards(returning: message)
+        var hazards = unknownHazards + deliveryLimitHazards(returning: message)
         guard let since else { return hazards }
         if let expiry = expiryHazard(for: message, heldSince: since) { hazards.append(expiry) }
+        let mayHaveConsumers = queue.consumers != 0
         // Overflow is a new risk only if the queue has consumers, or if returned messages lose their place. Otherwise
-        // the queue would have dropped the same messages anyway. A quorum queue without a delivery limit requeues at
-        // its end.
+        // the queue would have dropped the same messages anyway.
         var requeuesAtTail: Bool { isQuorum && deliveryLimit == nil }
-        if rules.dropsHead, queue.consumers != 0 || requeuesAtTail {
+        if rules.dropsHead, mayHaveConsumers || requeuesAtTail {
             hazards.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
         }
-        if let deletion, queue.consumers != 0 { hazards.append(deletion) }
+        // The last of those consumers could leave while the message is held, which would lead to the deletion.
+        if let deletion, mayHaveConsumers { hazards.append(deletion) }
         return hazards
     }
 
+    /// The ways in which the delivery limit could drop a message when it is returned. If the message's delivery count
+    /// is not known, only likely hazards are reported.
     private func deliveryLimitHazards(returning message: Message) -> [Hazard] {
         guard let (limit, counting) = deliveryLimit else { return [] }
         var hazards: [Hazard] = []
-        // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
-        // message.
-        let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
+        // If only lost connections count and the limit is at least the default, a message is very unlikely to be at the
+        // limit.
+        let isLikelyAtLimit = counting != .lostConnections || limit < Self.defaultDeliveryLimit
         // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
         // count (findings/upgrade-hides-delivery-count.sh).
         let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
-        let reachesLimit = if let count { count >= limit } else { isLikely }
+        let reachesLimit = if let count { count >= limit } else { isLikelyAtLimit }
         if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
+        // Even a return that does not count drops a message that is already over the limit.
         guard counting == .lostConnections else { return hazards }
         let isOverLimit = if let count { count > limit } else { expectsDeadLetters(over: limit) }
         if isOverLimit { hazards.append(.overDeliveryLimit(limit)) }
@@ -174,9 +190,11 @@ package struct QueueBehaviour: Sendable {
     /// The hazard that a message expires while it is held; nil if it will be back in the queue before it can expire.
     private func expiryHazard(for message: Message, heldSince since: Int) -> Hazard? {
         guard let ttl = ttl(of: message) else { return nil }
-        let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
+        // `since`, `notBefore` and `latestReturn` are in seconds since 1970, and the TTL is in milliseconds.
+        let notBefore = message.arrivedAfter.map { arrival in min(arrival, since) + ttl / 1_000 }
         let latestReturn = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
-        return (notBefore ?? 0) <= latestReturn ? .expiry(milliseconds: ttl, notBefore: notBefore) : nil
+        let mayExpireWhileHeld = (notBefore ?? 0) <= latestReturn
+        return mayExpireWhileHeld ? .expiry(milliseconds: ttl, notBefore: notBefore) : nil
     }
 
     /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source
@@ -185,7 +203,7 @@ package struct QueueBehaviour: Sendable {
         let sources = topology?.possibleDeadLetterSources(of: queue.name) ?? []
         return sources.contains { source in
             if limit < Self.defaultDeliveryLimit { return true }
-            let sourceLimit = topology?.behaviour(of: source)?.deliveryLimit?.limit ?? -1
+            guard let sourceLimit = topology?.behaviour(of: source)?.deliveryLimit?.limit else { return false }
             return sourceLimit >= limit
         }
     }
@@ -193,7 +211,7 @@ package struct QueueBehaviour: Sendable {
     /// The hazards of requeueing a message that would lose it altogether, instead of dead-lettering it to a queue that
     /// keeps it.
     package func losses(returning message: Message, heldSince since: Int?) -> [Hazard] {
-        withoutDeadLettered(hazards(returning: message, heldSince: since), message, hops: 0)
+        excludingSafelyDeadLettered(hazards(returning: message, heldSince: since), message, hops: 0)
     }
 
     // MARK: Added
@@ -208,7 +226,7 @@ package struct QueueBehaviour: Sendable {
             case .warren: nil
             // Quorum queues on RabbitMQ 4.3 count the properties too (findings/quorum-queue-counts-headers.sh).
             case .rabbitMQ: isQuorum && broker.mayRun(atLeast: 4, 3) ? 0 : nil
-            // LavinMQ counts the exchange and the key too, each of up to 255 bytes.
+            // LavinMQ counts the exchange and the key too, each of up to 255 bytes. Allow 64 more for other fields.
             case .lavinMQ, .other: 2 * 255 + 64
             }
         return capacity
@@ -218,17 +236,22 @@ package struct QueueBehaviour: Sendable {
     /// the ``capacity`` is not included.
     package func losses(adding message: Message = Message()) -> [Hazard] {
         var message = message
-        // RabbitMQ 4 ignores the `x-death` that a publisher sends.
+        // RabbitMQ 4 ignores the `x-death` header that a publisher sends, so the queues that dead-lettered the message
+        // earlier no longer count as a cycle.
         if broker.product == .rabbitMQ, !broker.mayRun(before: 4, 0) { message.deadLetteredBy = [] }
         return losses(entering: message, hops: 0)
     }
 
     /// Whether ``losses(adding:)`` can report a hazard for a message that has no TTL of its own.
-    package var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknowns.isEmpty }
+    package var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknownHazards.isEmpty }
 
+    /// The ways in which a message that enters the queue could be lost. `hops` is the number of dead-letter steps that
+    /// have been followed to reach this queue.
     private func losses(entering message: Message, hops: Int) -> [Hazard] {
-        let hazards = unknowns + [ttl(of: message).map { .expiry(milliseconds: $0) }, deletion].compactMap { $0 }
-        return withoutDeadLettered(hazards, message, hops: hops)
+        var hazards = unknownHazards
+        if let ttl = ttl(of: message) { hazards.append(.expiry(milliseconds: ttl)) }
+        if let deletion { hazards.append(deletion) }
+        return excludingSafelyDeadLettered(hazards, message, hops: hops)
     }
 
     // MARK: Dead letters
@@ -243,12 +266,15 @@ package struct QueueBehaviour: Sendable {
 
     /// Whether the routing key of a message can decide where its dead letter goes.
     package var deadLettersByKey: Bool {
-        rules.deadLetterKey == nil && deadLetterRoute(keys: nil)?.route.isExact == false
+        guard rules.deadLetterKey == nil, let routeOfAnyKey = deadLetterRoute(keys: nil)?.route else { return false }
+        return !routeOfAnyKey.isExact
     }
 
     /// Whether the queue would dead-letter the message to a queue that certainly keeps it.
     package func keepsDeadLetter(of message: Message) -> Bool { keepsDeadLetter(of: message, hops: 0) }
 
+    /// Whether the dead letter of a message certainly reaches a queue that has no length limit and cannot lose it.
+    /// `hops` is the number of dead-letter steps that have been followed so far.
     private func keepsDeadLetter(of message: Message, hops: Int) -> Bool {
         guard hops < Self.maxHops, let (route, keys) = deadLetterRoute(keys: message.keys), !route.passesPlugin else {
             return false
@@ -256,6 +282,7 @@ package struct QueueBehaviour: Sendable {
         // A dead letter loses its own TTL.
         var letter = Message(keys: keys)
         letter.deadLetteredBy = message.deadLetteredBy + [queue.name.exact]
+        // The broker drops a dead letter instead of sending it round a cycle, so skip the queues that it has left.
         let targets = route.queues.lazy.filter {
             route.certainQueues.contains($0) && !letter.deadLetteredBy.contains($0)
         }
@@ -265,15 +292,18 @@ package struct QueueBehaviour: Sendable {
         }
     }
 
-    private func withoutDeadLettered(_ hazards: [Hazard], _ message: Message, hops: Int) -> [Hazard] {
+    /// Removes the hazards that only dead-letter the message, provided that a queue certainly keeps the dead letter.
+    private func excludingSafelyDeadLettered(_ hazards: [Hazard], _ message: Message, hops: Int) -> [Hazard] {
         guard hazards.contains(where: \.deadLetters), keepsDeadLetter(of: message, hops: hops) else { return hazards }
         return hazards.filter { !$0.deadLetters }
     }
 
     // MARK: Settings
 
+    /// The shorter of the queue's TTL and the message's own, in milliseconds; nil if neither has one.
     private func ttl(of message: Message) -> Int? { [rules.messageTTL, message.ttl].compactMap { $0 }.min() }
 
+    /// The hazard that the broker deletes the queue by itself; nil if it never does.
     private var deletion: Hazard? {
         if queue.autoDelete == true || queue.exclusive == true { return .deletion(afterMilliseconds: 0) }
         return rules.expires.map { .deletion(afterMilliseconds: $0) }
@@ -281,7 +311,7 @@ package struct QueueBehaviour: Sendable {
 
     /// The settings and releases whose effect Warren does not know. Arguments without `x-` are ignored, as brokers and
     /// their plugins ignore them.
-    private var unknowns: [Hazard] {
+    private var unknownHazards: [Hazard] {
         let unknownArguments = queue.arguments.keys.filter {
             $0.hasPrefix("x-") && !Self.knownSettings.contains(String($0.dropFirst(2)))
         }
@@ -290,8 +320,9 @@ package struct QueueBehaviour: Sendable {
         }
         let isKnownType = [.classic, .quorum, .stream].contains(queue.type ?? .classic)
         let unknownType = isKnownType ? [] : ["x-queue-type=\(queue.type ?? .classic)"]
-        return (unknownArguments + unknownPolicyKeys + unknownType).sorted().map(Hazard.unknownSetting)
-            + (broker.unknown.map { [.unknownRelease($0)] } ?? [])
+        var hazards = (unknownArguments + unknownPolicyKeys + unknownType).sorted().map(Hazard.unknownSetting)
+        if let release = broker.unknown { hazards.append(.unknownRelease(release)) }
+        return hazards
     }
 }
 

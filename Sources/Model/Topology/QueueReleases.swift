@@ -4,7 +4,7 @@ import WarrenManagementModel
 struct QueueReleases: Sendable {
     private typealias Release = (major: Int, minor: Int)
 
-    /// The releases whose behaviour has been measured, or read in their source.
+    /// The range of releases whose behaviour has been measured, or read in their source code.
     private static let oldestRabbitMQ: Release = (3, 10)
     private static let newestRabbitMQ: Release = (4, 3)
     private static let oldestLavinMQ: Release = (2, 0)
@@ -23,11 +23,15 @@ struct QueueReleases: Sendable {
         product = broker.product
         title = broker.productTitle
         version = broker.version
-        members =
-            nodes.isEmpty || product != .rabbitMQ
-            ? [] : (queue.members ?? []).map { name in (name, nodes.first { $0.name == name }?.version) }
+        let hasMemberVersions = !nodes.isEmpty && broker.product == .rabbitMQ
+        let memberNames: [String] = hasMemberVersions ? (queue.members ?? []) : []
+        members = memberNames.map { name in
+            let node = nodes.first { $0.name == name }
+            return (node: name, version: node?.version)
+        }
     }
 
+    /// The major and minor number of a version such as "4.2.1". A number that is missing or unreadable counts as 0.
     private static func release(_ version: String) -> Release {
         let parts = version.split(separator: ".").map { Int($0) ?? 0 } + [0, 0]
         return (parts[0], parts[1])
@@ -49,13 +53,15 @@ struct QueueReleases: Sendable {
         product == .rabbitMQ && knownVersions.contains { Self.release($0) < (major, minor) }
     }
 
-    /// A member that runs an earlier release, or an unknown one.
+    /// A member that may run a release before `major.minor`; nil if there is none. A member that is known to be older
+    /// is preferred to one whose release is unknown.
     func member(before major: Int, _ minor: Int) -> (node: String, version: String?)? {
         let olderMembers = members.filter { Self.release($0.version ?? "") < (major, minor) }
         return olderMembers.first { $0.version != nil } ?? olderMembers.first
     }
 
-    /// The name of a release whose behaviour has not been measured or read; nil if all are known.
+    /// The name of a release in use whose behaviour Warren does not know, such as "RabbitMQ 3.8.2"; nil if Warren knows
+    /// all of them.
     var unknown: String? {
         switch product {
         case .warren: return nil

@@ -26,7 +26,8 @@ package struct Route: Hashable, Sendable {
     /// Whether the message is certain to reach all of ``queues`` and no others, without a plugin that could delay it.
     package var isExact: Bool { isComplete && !passesPlugin && certainQueues.count == queues.count }
 
-    /// Follows a message within one virtual host.
+    /// Follows a message from the exchange `start` to its queues, within one virtual host. A destination is certain
+    /// only if every step on the way to it is certain.
     ///
     /// - Parameters:
     ///   - keys: Its routing key and the keys in its `CC` and `BCC` headers; nil stands for any message.
@@ -45,7 +46,7 @@ package struct Route: Hashable, Sendable {
         var certaintyByExchange = [start.exact: true]
         var seenQueues: Set<ExactName> = []
         func visit(exchange name: String, isCertain: Bool) {
-            // An exchange is visited a second time if a definite path to it is found after a possible one.
+            // Visit each exchange once, and a second time only if a certain path to it is found after an uncertain one.
             if let wasCertain = certaintyByExchange[name.exact], wasCertain || !isCertain { return }
             certaintyByExchange[name.exact] = isCertain
             pendingExchanges.append((name, isCertain))
@@ -70,7 +71,8 @@ package struct Route: Hashable, Sendable {
             var isCertainlyRouted = false
             var mayBeRouted = false
             for (binding, certainlyMatches) in currentExchange.bindings(matching: keys, headers: headers) {
-                guard queues.count < limit, certaintyByExchange.count / 2 < limit else {
+                let isWithinLimit = queues.count < limit && certaintyByExchange.count / 2 < limit
+                guard isWithinLimit else {
                     isComplete = false
                     return
                 }
@@ -87,6 +89,8 @@ package struct Route: Hashable, Sendable {
                     visit(exchange: binding.destination, isCertain: isCertain && certainlyMatches)
                 }
             }
+            // The alternate exchange gets the messages that match no binding. That is certain only if no binding can
+            // match.
             if !isCertainlyRouted, let alternate = currentExchange.alternate {
                 follow(.alternate(of: name.exact))
                 visit(exchange: alternate, isCertain: isCertain && !mayBeRouted)

@@ -12,7 +12,7 @@ package final class RoutingExchange: Sendable {
     /// Its bindings to queues and to other exchanges.
     package let bindings: [BindingInfo]
     /// The index is built on first use, because most exchanges of a large broker are never queried.
-    private let index = Mutex<BindingIndex?>(nil)
+    private let cachedIndex = Mutex<BindingIndex?>(nil)
 
     private static let builtInTypes = ["direct", "topic", "fanout", "headers"]
 
@@ -37,27 +37,41 @@ package final class RoutingExchange: Sendable {
     func bindings(matching keys: [RoutingKey]?, headers: [String: JSONValue]? = nil) -> some Sequence<
         (BindingInfo, isCertain: Bool)
     > {
-        let index = index.withLock { cachedIndex in
-            let index = cachedIndex ?? BindingIndex(bindings, type: type)
-            cachedIndex = index
-            return index
-        }
+        let index = loadIndex()
         let groups: [(indices: [Int], isCertain: Bool)] =
             if let keys, type == "direct" || type == "topic" {
-                keys.flatMap(index.matches).map { ($0, true) }
+                keys.flatMap(index.matches).map { (indices: $0, isCertain: true) }
             } else if let headers, type == "headers" {
-                [(bindings.indices.filter { Self.binding(bindings[$0].arguments, matches: headers) }, true)]
+                [(indices: indicesOfBindings(matching: headers), isCertain: true)]
             } else if headers != nil, type == "fanout" {
-                [(Array(bindings.indices), true)]
+                // Headers are known when one message is traced, and a trace shows every binding that it follows.
+                [(indices: Array(bindings.indices), isCertain: true)]
             } else {
                 // Any destination may be reached. That is certain only for a `#` binding or a fanout exchange.
-                [(index.catchAll, true), (index.onePerDestination, type == "fanout")]
+                [
+                    (indices: index.catchAll, isCertain: true),
+                    (indices: index.onePerDestination, isCertain: type == "fanout"),
+                ]
             }
         return groups.lazy.flatMap { [bindings] group in group.indices.lazy.map { (bindings[$0], group.isCertain) } }
     }
 
-    /// The rules of a headers exchange (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value
-    /// only requires the header to be present.
+    /// Returns the index of the bindings, and builds it if this is its first use.
+    private func loadIndex() -> BindingIndex {
+        cachedIndex.withLock { storedIndex in
+            let index = storedIndex ?? BindingIndex(bindings, type: type)
+            storedIndex = index
+            return index
+        }
+    }
+
+    private func indicesOfBindings(matching headers: [String: JSONValue]) -> [Int] {
+        bindings.indices.filter { Self.binding(bindings[$0].arguments, matches: headers) }
+    }
+
+    /// Whether a binding with these arguments matches a message's headers, by the rules of a headers exchange
+    /// (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value only requires the header to be
+    /// present.
     private static func binding(_ arguments: [String: JSONValue], matches headers: [String: JSONValue]) -> Bool {
         let mode = arguments["x-match"]?.stringValue ?? "all"
         let comparesXHeaders = mode.hasSuffix("-with-x")
@@ -87,17 +101,20 @@ private struct BindingIndex {
     typealias Word = ArraySlice<UInt8>
 
     private struct Branch {
+        /// The index in `branches` of the child for each word.
         var next: [Word: Int] = [:]
         /// The bindings whose keys end here.
         var bindings: [Int] = []
         /// Whether this branch is reached through `#`, which matches any number of words.
-        var takesAny = false
+        var matchesAnyWords = false
     }
 
     private static let oneWord = Word("*".utf8)
     private static let anyWords = Word("#".utf8)
 
+    /// The first binding to each queue or exchange.
     private(set) var onePerDestination: [Int] = []
+    /// The nodes of the tree. The first one is the root.
     private var branches = [Branch()]
     private let isTopic: Bool
 
@@ -107,6 +124,8 @@ private struct BindingIndex {
 
     static func isWildcard(_ word: Word) -> Bool { word == oneWord || word == anyWords }
 
+    /// Indexes the bindings of an exchange of this type. The tree stays empty unless it is a direct or a topic
+    /// exchange, because only those match by routing key.
     init(_ bindings: [BindingInfo], type: String) {
         isTopic = type == "topic"
         var destinations: Set<BindingScope> = []
@@ -124,17 +143,21 @@ private struct BindingIndex {
             let next = branches[branch].next[word] ?? branches.count
             if next == branches.count {
                 branches[branch].next[word] = next
-                branches.append(Branch(takesAny: isTopic && word == Self.anyWords))
+                branches.append(Branch(matchesAnyWords: isTopic && word == Self.anyWords))
             }
             branch = next
         }
         branches[branch].bindings.append(bindingIndex)
     }
 
-    /// The bindings that match every key.
-    var catchAll: [Int] { isTopic ? branches[0].next[Self.anyWords].map { branches[$0].bindings } ?? [] : [] }
+    /// The bindings of a topic exchange whose key is `#`, so that they match every routing key.
+    var catchAll: [Int] {
+        guard isTopic, let branchIndex = branches[0].next[Self.anyWords] else { return [] }
+        return branches[branchIndex].bindings
+    }
 
-    /// The bindings that match a key, in groups. It follows all branches at once, so no key takes exponential time.
+    /// The bindings that match a routing key, with one array for each matching branch. All possible branches are
+    /// followed at once, word by word, so no key takes exponential time.
     func matches(_ key: RoutingKey) -> [[Int]] {
         var activeBranches = withEmptyMatches([0])
         for word in path(key) {
@@ -148,14 +171,16 @@ private struct BindingIndex {
         let branch = branches[branchIndex]
         return [
             branch.next[word], isTopic ? branch.next[Self.oneWord] : nil,
-            branch.takesAny ? branchIndex : nil,
+            branch.matchesAnyWords ? branchIndex : nil,
         ]
         .compactMap { $0 }
     }
 
+    /// The words by which a key is looked up in the tree. For a direct exchange, the whole key is one word.
     private func path(_ key: RoutingKey) -> [Word] { isTopic ? Self.words(of: key) : [key[...]] }
 
-    /// Adds the branches that follow a `#`, because `#` also matches zero words.
+    /// The given branches, plus those that can be reached from them through `#` alone, because `#` also matches zero
+    /// words.
     private func withEmptyMatches(_ branchIndices: [Int]) -> Set<Int> {
         var reachableBranches = Set(branchIndices)
         guard isTopic else { return reachableBranches }

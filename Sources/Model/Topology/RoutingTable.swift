@@ -12,21 +12,24 @@ package struct RoutingTable: Sendable {
 
     /// `policies` supplies the alternate exchanges that are set by a policy.
     package init(queues: [QueueID], exchanges: [ExchangeInfo], bindings: [BindingInfo], policies: PolicyIndex) {
+        // Leave out the bindings of the default exchange, because `Route` finds those queues by their names.
         let bindings = bindings.filter { !$0.source.isEmpty }
-        let outgoing = Dictionary(grouping: bindings, by: \.sourceID)
+        let bindingsBySource = Dictionary(grouping: bindings, by: \.sourceID)
         self.queues = Set(queues)
-        self.exchanges = Dictionary(
-            exchanges.map {
-                ($0.id, RoutingExchange($0, alternate: policies.alternate(of: $0), bindings: outgoing[$0.id] ?? []))
-            }
-        ) { _, last in last }
+        var exchangesByID: [ObjectID: RoutingExchange] = [:]
+        for exchange in exchanges {
+            exchangesByID[exchange.id] = RoutingExchange(
+                exchange, alternate: policies.alternate(of: exchange), bindings: bindingsBySource[exchange.id] ?? [])
+        }
+        self.exchanges = exchangesByID
         bindingsToQueue = Dictionary(grouping: bindings.filter { $0.destinationType == .queue }, by: \.destinationID)
     }
 
     /// Whether an exchange exists. The default exchange always does.
     package func hasExchange(_ id: ObjectID) -> Bool { id.name.isEmpty || exchanges[id] != nil }
 
-    /// See ``Route/init(from:keys:headers:limit:follow:exchange:hasQueue:)``.
+    /// The route of a message from the exchange `start`. Pass nil as `keys` for any message. The search ends at `limit`
+    /// queues.
     package func route(from start: ObjectID, keys: [RoutingKey]?, limit: Int = .max) -> Route {
         Route(from: start.name, keys: keys, limit: limit) {
             exchanges[ObjectID(vhost: start.vhost, name: $0)]

@@ -35,6 +35,7 @@ package final class VhostTopology: Sendable {
         } and: { () throws(EndpointError) in
             (try await endpoint.everyExchange(vhost: vhost), try await endpoint.bindings(.all(vhost: vhost)))
         }
+        // The policies are needed only to work out a queue's effective policy, or an exchange's alternate exchange.
         let needsPolicies =
             queues.contains { $0.effectivePolicyDefinition == nil } || exchanges.contains { $0.policy != nil }
         return VhostTopology(
@@ -82,9 +83,10 @@ package final class VhostTopology: Sendable {
     /// The bindings that lead to a queue or an exchange, without those of the default exchange.
     package func bindings(to name: String, isQueue: Bool) -> [BindingInfo] {
         guard !isQueue else { return routing.bindingsToQueue[QueueID(vhost: vhost, name: name)] ?? [] }
-        return routing.exchanges.values.flatMap(\.bindings).filter {
+        let bindingsToExchange = routing.exchanges.values.flatMap(\.bindings).filter {
             $0.destinationType == .exchange && $0.destination.exact == name.exact
-        }.sorted { ($0.source, $0.routingKey) < ($1.source, $1.routingKey) }
+        }
+        return bindingsToExchange.sorted { ($0.source, $0.routingKey) < ($1.source, $1.routingKey) }
     }
 
     /// Where the dead letters of a queue go, for each key that they may have; nil if it has no dead-letter exchange.
@@ -98,9 +100,10 @@ package final class VhostTopology: Sendable {
 
     package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0) } }
 
-    /// The queues whose dead letters certainly go to a queue, by name.
+    /// The names of the queues whose dead letters certainly go to the queue `name`, in sorted order.
     package func deadLetterSources(of name: String) -> [String] {
-        upstream(of: [name], areQueues: true).queues.map(\.wrappedValue).filter { source in
+        let candidates = upstream(of: [name], areQueues: true).queues.map(\.wrappedValue)
+        return candidates.filter { source in
             guard let routes = deadLetterRoutes(of: source)?.routes else { return false }
             return routes.contains { $0.certainQueues.contains(name.exact) }
         }.sorted()
@@ -137,35 +140,40 @@ package final class VhostTopology: Sendable {
         var pendingQueues = [start]
         var seenQueues = Set([start])
         while let name = pendingQueues.popLast() {
+            // Skip a queue that does not dead-letter, or whose dead letter has the same keys in both cases.
             guard let queue = behaviour(of: name), let before = queue.deadLetterRoute(keys: oldKeys),
                 let after = queue.deadLetterRoute(keys: newKeys), before.keys != after.keys
             else { continue }
-            if before.route.queues.isEmpty, before.route.isComplete { continue }
-            if after.route.queues.isEmpty, after.route.isComplete { return .dropped }
+            let wasUnroutable = before.route.queues.isEmpty && before.route.isComplete
+            if wasUnroutable { continue }
+            let becomesUnroutable = after.route.queues.isEmpty && after.route.isComplete
+            if becomesUnroutable { return .dropped }
             guard oldKeys != nil else { continue }
             if after.route.queues.count > before.route.queues.count { return .duplicated }
-            guard before.route.isComplete, Set(before.route.queues) == Set(after.route.queues),
-                before.route.certainQueues == after.route.certainQueues
-            else { return .redirected }
+            let reachesSameQueues =
+                before.route.isComplete && Set(before.route.queues) == Set(after.route.queues)
+                && before.route.certainQueues == after.route.certainQueues
+            guard reachesSameQueues else { return .redirected }
             pendingQueues += before.route.queues.filter { seenQueues.insert($0).inserted }
         }
         return .none
     }
 
-    /// Whether using the queue's name as a message's routing key, or as an extra key, can send its dead letter to
-    /// different queues than the message's own key would.
+    /// Whether a dead letter may go to different queues if its message was published with the name of the queue `start`
+    /// as a routing key, instead of or besides its own key. Further dead-lettering is followed too.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
-        let key = Array(start.queue.name.utf8)
+        let nameAsKey = Array(start.queue.name.utf8)
         var pendingQueues = [start]
         var seenQueues = Set([start.queue.name.exact])
         while let queue = pendingQueues.popLast() {
             // Skip a queue that gives its dead letters a fixed routing key.
-            guard let (anyRoute, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
-            let reachedByName = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
-            guard anyRoute.isComplete else { return true }
-            let keyChoosesQueue = !anyRoute.isExact && anyRoute.queues.count > 1
+            guard let (routeOfAnyKey, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
+            let reachedByName = queue.deadLetterRoute(keys: [nameAsKey])?.route.queues ?? []
+            // If some destinations are unknown, a redirection cannot be ruled out.
+            guard routeOfAnyKey.isComplete else { return true }
+            let keyChoosesQueue = !routeOfAnyKey.isExact && routeOfAnyKey.queues.count > 1
             if keyChoosesQueue, !reachedByName.isEmpty { return true }
-            pendingQueues += anyRoute.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
+            pendingQueues += routeOfAnyKey.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
         }
         return false
     }
@@ -195,14 +203,16 @@ package final class VhostTopology: Sendable {
     private func sourcesByDestination() -> [Object: [Object]] {
         var sources: [Object: [Object]] = [:]
         for exchange in routing.exchanges.values where exchange.info.vhost.exact == vhost.exact {
-            let destinations =
-                exchange.bindings.map { Object(name: $0.destination, isQueue: $0.destinationType == .queue) }
-                + (exchange.alternate.map { [Object(name: $0)] } ?? [])
+            var destinations = exchange.bindings.map {
+                Object(name: $0.destination, isQueue: $0.destinationType == .queue)
+            }
+            if let alternate = exchange.alternate { destinations.append(Object(name: alternate)) }
             for object in destinations { sources[object, default: []].append(Object(name: exchange.info.name)) }
         }
         for queue in queues.values {
             let rules = QueueRules(queue)
             guard let exchange = rules.deadLetterExchange else { continue }
+            // The default exchange sends a dead letter straight to the queue that the dead-letter routing key names.
             let destination =
                 exchange.isEmpty ? Object(name: rules.deadLetterKey ?? "", isQueue: true) : Object(name: exchange)
             sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
@@ -228,7 +238,9 @@ extension QueueBehaviour {
             queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
         }
         let rules = QueueRules(queue)
-        if queue.consumers == nil, rules.dropsHead || rules.expires != nil || queue.autoDelete == true {
+        // Overflow and deletion are hazards only if the queue has consumers, and only statistics include their number.
+        let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
+        if queue.consumers == nil, needsConsumerCount {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
         }
         let nodes = try await members(of: queue, at: endpoint)
@@ -248,8 +260,8 @@ extension QueueBehaviour {
         return PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
     }
 
-    /// The nodes with their releases; empty if the queue is not a RabbitMQ quorum queue, or the broker has only one
-    /// node.
+    /// The nodes from which the releases of a queue's members are taken; empty if the queue is not a RabbitMQ quorum
+    /// queue, or the broker has only one node.
     private static func members(of queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
         -> [NodeInfo]
     {
@@ -261,8 +273,9 @@ extension QueueBehaviour {
             // Without statistics the list has no releases.
             if nodes.contains(where: { $0.version != nil }) { return nodes }
         } catch .forbidden {
-            // Listing nodes requires the tag "monitoring". Fall back on the release of the one node that answers.
+            // Listing nodes requires the tag "monitoring". Without it, continue as if the list had no releases.
         }
+        // Only the release of the node that serves the management API is known.
         let answeringNode = try await endpoint.overview().node
         return members.map { name in
             var node = NodeInfo(name: name)
@@ -273,7 +286,8 @@ extension QueueBehaviour {
 }
 
 extension PolicyIndex {
-    /// The queue with its effective policy definition. A list without statistics lacks that, so it is worked out here.
+    /// The queue with its effective policy definition. If the broker did not report the definition, as in a list
+    /// without statistics, it is worked out from these policies.
     package func applied(to queue: QueueInfo) -> QueueInfo {
         guard queue.effectivePolicyDefinition == nil else { return queue }
         var queue = queue

@@ -28,6 +28,7 @@ public struct ByteReader {
     @inlinable @inline(__always)
     public init(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
         self.init(bytes)
+        // Skip `offset` bytes by reading them.
         if self.bytes(offset) == nil { left = 0 }
     }
 

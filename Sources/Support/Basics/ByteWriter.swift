@@ -17,6 +17,7 @@ public struct ByteWriter {
         end = start + count
     }
 
+    /// Moves past the next `count` bytes, and returns their address for the caller to fill.
     @inlinable @inline(__always)
     mutating func advance(by count: Int) -> UnsafeMutableRawPointer {
         assert(count <= end - next, "the fields are larger than the memory reserved for them")
@@ -58,7 +59,8 @@ extension [UInt8] {
         Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
     }
 
-    /// Fills in a number that was not known when its field was appended.
+    /// Overwrites the bytes at `offset` with a little-endian number. Use it to fill in a field, such as a length, that
+    /// was not known when it was appended.
     @inlinable
     public mutating func overwrite<Integer: FixedWidthInteger & BitwiseCopyable>(_ value: Integer, at offset: Int) {
         precondition(offset >= 0 && offset + MemoryLayout<Integer>.size <= count)

@@ -14,8 +14,10 @@ package enum Figures {
     /// never too high.
     package static func count(_ value: Int?) -> String {
         guard let value else { return notProvided }
-        guard value >= 10_000 else { return value <= -10_000 ? "-9999" : String(value) }
-        for (scale, suffix) in units where value >= scale { return threeDigits(value, scale) + suffix }
+        // No number below -9999 fits in five cells.
+        if value <= -10_000 { return "-9999" }
+        if value < 10_000 { return String(value) }
+        for (scale, suffix) in units where value >= scale { return threeDigits(value, dividedBy: scale) + suffix }
         return String(value)
     }
 
@@ -52,7 +54,10 @@ package enum Figures {
     /// A size in bytes that is given as a floating-point number, such as a rate. A negative or non-finite one counts as
     /// 0.
     package static func wholeBytes(_ value: Double?) -> String {
-        bytes(value.map { $0.isFinite && $0 > 0 ? Int(min($0, 1e15)) : 0 })
+        guard let value else { return notProvided }
+        guard value.isFinite, value > 0 else { return bytes(0) }
+        // Cap the value so that the conversion to `Int` cannot trap.
+        return bytes(Int(min(value, 1e15)))
     }
 
     /// A span of time in four cells: "0.4s", "42s", "12m", "5h", "12d".
@@ -72,18 +77,20 @@ package enum Figures {
     /// Like ``age(_:)``, but without decimals, and rounded down so that it is a lower bound: "4s", "12m".
     package static func wholeAge(_ span: Duration) -> String {
         let seconds = max(0, span.components.seconds)
-        let (size, unit): (Int64, String) =
+        // The unit changes at 100 seconds, 100 minutes and 48 hours.
+        let (secondsPerUnit, unit): (Int64, String) =
             switch seconds {
             case ..<100: (1, "s")
             case ..<6_000: (60, "m")
             case ..<172_800: (3_600, "h")
             default: (86_400, "d")
             }
-        return "\(min(seconds / size, 999))\(unit)"
+        return "\(min(seconds / secondsPerUnit, 999))\(unit)"
     }
 
-    /// A part of a whole in percent, in up to four cells: "7", "100", "999+".
+    /// Formats a share, where 1 is the whole, as a percentage in up to four cells: "7", "100", "999+".
     package static func percent(_ share: Double) -> String {
+        // From 9.995 on, the percentage would be rounded to 1000 or more.
         guard share.isFinite, share < 9.995 else { return "999+" }
         return "\(Int((max(0, share) * 100).rounded()))"
     }
@@ -102,6 +109,7 @@ package enum Figures {
         return withAtMostOneDecimal(value)
     }
 
+    /// Formats a value with one decimal, or with none if it is a whole number or at least 100.
     private static func withAtMostOneDecimal(_ value: Double) -> String {
         value == value.rounded() || value >= 100 ? String(Int(value.rounded())) : decimal(value)
     }
@@ -109,7 +117,8 @@ package enum Figures {
     /// A refresh interval, without needless decimals: "1s", "0.5s".
     package static func interval(_ span: Duration) -> String {
         let seconds = span / .seconds(1)
-        return seconds == seconds.rounded() && seconds < 100 ? "\(Int(seconds))s" : age(span)
+        guard seconds == seconds.rounded(), seconds < 100 else { return age(span) }
+        return "\(Int(seconds))s"
     }
 
     /// One decimal, rounded to the nearest tenth. Only for values of less than a million.
@@ -118,7 +127,8 @@ package enum Figures {
         return "\(tenths / 10).\(tenths % 10)"
     }
 
-    private static func threeDigits(_ value: Int, _ scale: Int) -> String {
+    /// Formats `value / scale` with three significant digits, rounded down: "284", "28.4" or "2.84".
+    private static func threeDigits(_ value: Int, dividedBy scale: Int) -> String {
         let whole = value / scale
         let rest = value % scale
         if whole >= 100 { return String(whole) }

@@ -21,7 +21,8 @@ package enum Spelling {
         nearest(to: typed, among: knownWords).map { "Did you mean \(prefix)\($0)?" }
     }
 
-    /// The optimal string alignment distance (Damerau, 1964).
+    /// The number of mistakes between two words, as the optimal string alignment distance (Damerau, 1964). Each row
+    /// holds the distances from a prefix of `typed` to every prefix of `known`.
     private static func mistakes(_ typed: [Character], _ known: [Character]) -> Int {
         var rowBeforePrevious = [Int]()
         var previousRow = Array(0...known.count)

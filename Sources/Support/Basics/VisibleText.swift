@@ -16,7 +16,8 @@ extension Unicode.Scalar {
         if isPlain { return self }
         let isC0Control = value < 0x20
         if isC0Control { return Self(0x2400 + value) ?? .replacement }
-        if value == 0x7F { return "␡" }
+        let isDelete = value == 0x7F
+        if isDelete { return "␡" }
         let isC1Control = value < 0xA0
         let isSoftHyphen = value == 0xAD
         if isC1Control || isSoftHyphen || properties.isDefaultIgnorableCodePoint { return .replacement }
@@ -26,8 +27,8 @@ extension Unicode.Scalar {
         }
     }
 
-    /// Whether this is a Latin letter, a dash or dot, or a box, block or braille character. These take one column, and
-    /// need no table look-up.
+    /// Whether this is a printable ASCII or Latin character, common punctuation, or a box, block or braille character.
+    /// These take one column and are safe to show, so they need no look-up in the Unicode tables.
     @inlinable package var isPlain: Bool {
         switch value {
         case 0x20..<0x7F, 0xA0..<0xAD, 0xAE..<0x300, 0x2010...0x2027, 0x2500...0x259F, 0x2800...0x28FF: true

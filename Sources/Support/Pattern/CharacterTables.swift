@@ -10,7 +10,8 @@ enum CharacterTables {
     private static let classes = 512
     private static let types = 832
 
-    /// A compile context with the tables. Compiling only reads the context.
+    /// A PCRE2 compile context whose character tables describe Latin-1. Threads can share it, because compiling only
+    /// reads it.
     nonisolated(unsafe) static let latin1: OpaquePointer = {
         guard let tables = UnsafeMutablePointer(mutating: pcre2_maketables_8(nil)),
             let context = pcre2_compile_context_create_8(nil)
@@ -18,22 +19,26 @@ enum CharacterTables {
         // Overwrite every entry, because `pcre2_maketables` follows the locale of the process, which must not decide
         // what a pattern matches.
         for byte in 0...255 {
-            let (model, other) = describe(byte)
-            tables[lowerCase + byte] = UInt8(max(byte, other))
-            tables[otherCase + byte] = UInt8(other)
-            tables[types + byte] = tables[types + model]
-            // In each class's bitmap, copy the bit of the model character to this byte.
-            for start in stride(from: classes, to: types, by: 32) {
-                let bit = tables[start + model / 8] >> (model % 8) & 1
-                tables[start + byte / 8] = tables[start + byte / 8] & ~(1 << (byte % 8)) | bit << (byte % 8)
+            let (asciiModel, otherCaseByte) = describe(byte)
+            // A lowercase letter has a higher code than its uppercase form.
+            tables[lowerCase + byte] = UInt8(max(byte, otherCaseByte))
+            tables[otherCase + byte] = UInt8(otherCaseByte)
+            tables[types + byte] = tables[types + asciiModel]
+            // In each class's bitmap, copy the bit of the ASCII model to this byte.
+            let bytesPerBitmap = 32
+            for bitmap in stride(from: classes, to: types, by: bytesPerBitmap) {
+                let modelBit: UInt8 = (tables[bitmap + asciiModel / 8] >> (asciiModel % 8)) & 1
+                let otherBits: UInt8 = tables[bitmap + byte / 8] & ~(1 << (byte % 8))
+                tables[bitmap + byte / 8] = otherBits | (modelBit << (byte % 8))
             }
         }
         pcre2_set_character_tables_8(context, tables)
         return context
     }()
 
-    /// Returns an ASCII character that is in the same classes as `byte`, and the other case of `byte`.
-    private static func describe(_ byte: Int) -> (model: Int, otherCase: Int) {
+    /// Returns an ASCII character that is in the same classes as the Latin-1 character `byte`, and the other case of
+    /// `byte`. A character without another case is its own other case.
+    private static func describe(_ byte: Int) -> (asciiModel: Int, otherCase: Int) {
         let controlCharacter = 0x01
         let punctuation = 0x21
         let uppercaseLetter = 0x5A

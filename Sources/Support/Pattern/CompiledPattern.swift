@@ -3,7 +3,7 @@ import CWarrenPCRE2
 /// Owns the code that PCRE2 compiles from a pattern. Matching only reads the code, so threads can share it.
 final class CompiledPattern: @unchecked Sendable {
     let code: OpaquePointer
-    /// The text that PCRE2 accepted.
+    /// The text that PCRE2 accepted: the pattern, with any escapes that `respell` has added.
     let text: String
     /// The number of bytes that PCRE2 saves at each backtracking point. It grows with the number of groups.
     let frameSize: Int
@@ -19,6 +19,8 @@ final class CompiledPattern: @unchecked Sendable {
         PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY, PCRE2_ERROR_BACKSLASH_C_CALLER_DISABLED,
     ]
 
+    /// Compiles a pattern. `options` has PCRE2's flag bits.
+    /// - Throws: If the pattern is too long, is invalid, or sets its own heap limit.
     init(_ source: String, options: UInt32) throws(Pattern.Invalid) {
         guard source.utf8.count <= Pattern.maxLength else {
             throw Pattern.Invalid(
@@ -45,6 +47,8 @@ final class CompiledPattern: @unchecked Sendable {
 
     deinit { pcre2_code_free_8(code) }
 
+    /// Compiles a pattern and returns PCRE2's code. If PCRE2 refuses a character that older releases accept, that
+    /// character is escaped in `bytes`, and the compilation is retried.
     private static func compile(_ bytes: inout [UInt8], options: UInt32) throws(Pattern.Invalid) -> OpaquePointer {
         let originalCount = bytes.count
         var respellingCount = 0
@@ -80,14 +84,17 @@ final class CompiledPattern: @unchecked Sendable {
         // Releases of PCRE2 differ in whether the offset points at the character or just after it.
         switch error {
         case PCRE2_ERROR_UNKNOWN_ESCAPE, PCRE2_ERROR_ESCAPE_INVALID_IN_CLASS:
+            // Write the letter as its hexadecimal code, so that `\y` becomes `\x79`. A faulty `\x` stays an error.
             guard let slash = bytes.prefix(offset).lastIndex(of: UInt8(ascii: "\\")), slash + 1 < bytes.count,
                 bytes[slash + 1] != UInt8(ascii: "x")
             else { return false }
             bytes.replaceSubrange(slash...slash + 1, with: "\\x\(String(bytes[slash + 1], radix: 16))".utf8)
         case PCRE2_ERROR_CLASS_INVALID_RANGE:
+            // Escape a hyphen that follows a character class, so that `[\w-.]` becomes `[\w\-.]`.
             guard let hyphen = bytes.prefix(offset + 1).lastIndex(of: UInt8(ascii: "-")) else { return false }
-            let classes = [#"\d"#, #"\D"#, #"\h"#, #"\H"#, #"\s"#, #"\S"#, #"\v"#, #"\V"#, #"\w"#, #"\W"#, ":]"]
-            guard classes.contains(where: { $0.utf8.elementsEqual(bytes[..<hyphen].suffix(2)) }) else { return false }
+            let classEndings = [#"\d"#, #"\D"#, #"\h"#, #"\H"#, #"\s"#, #"\S"#, #"\v"#, #"\V"#, #"\w"#, #"\W"#, ":]"]
+            let followsClass = classEndings.contains { $0.utf8.elementsEqual(bytes[..<hyphen].suffix(2)) }
+            guard followsClass else { return false }
             bytes.insert(UInt8(ascii: "\\"), at: hyphen)
         default: return false
         }

@@ -20,9 +20,11 @@ final class Matcher: @unchecked Sendable {
 
     private init() {
         precondition(data != nil && context != nil, "out of memory")
-        // These two limits replace the system's defaults. The depth limit and the step count are always reached first.
+        // Replace the system's default heap limit (in KiB) and match limit with values so high that the depth limit or
+        // the step count always stops a match first.
         pcre2_set_heap_limit_8(context, UInt32(2 * Self.maxMemory / 1024))
         pcre2_set_match_limit_8(context, UInt32(4 * Pattern.maxSteps))
+        // A C callback cannot capture `self`, so PCRE2 passes this matcher back to it as a pointer.
         pcre2_set_callout_8(
             context,
             { block, matcher in
@@ -31,7 +33,8 @@ final class Matcher: @unchecked Sendable {
             }, Unmanaged.passUnretained(self).toOpaque())
     }
 
-    /// Matches a name in at most `limit` steps. The answer is nil if a limit was reached.
+    /// Matches a name in at most `limit` steps.
+    /// - Returns: Whether the pattern matches, or nil if the step or memory limit was reached; and the steps taken.
     static func match(_ pattern: CompiledPattern, in name: String, limit: Int) -> (answer: Bool?, steps: Int) {
         let matcher = idle.withLock { $0.popLast() } ?? Matcher()
         defer { idle.withLock { $0.append(matcher) } }
@@ -40,7 +43,8 @@ final class Matcher: @unchecked Sendable {
         // Each step copies a frame, so a pattern with large frames is charged extra steps.
         let frameBytesPerStep = 512
         matcher.stepsPerCallout = 1 + pattern.frameSize / frameBytesPerStep
-        // Unlike the heap limit, the depth limit does not depend on the memory that earlier matches left behind.
+        // Bound the memory by the number of frames. Unlike the heap limit, this depth limit does not depend on the
+        // memory that earlier matches left behind.
         pcre2_set_depth_limit_8(matcher.context, UInt32(Self.maxMemory / pattern.frameSize))
         let result = withExtendedLifetime(pattern) {
             pcre2_match_8(pattern.code, name, name.utf8.count, 0, 0, matcher.data, matcher.context)
@@ -54,6 +58,8 @@ final class Matcher: @unchecked Sendable {
         return (answer, matcher.steps)
     }
 
+    /// Called by PCRE2 before each item of the pattern. Charges the steps for that item, and returns 0 to continue or
+    /// an error to stop the match at the limit.
     private func countSteps(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
         // Charge more for a long item and a long remaining name, because one item, such as a large character class with
         // `*`, may be compared with the whole rest of the name.

@@ -21,7 +21,7 @@ package struct Pattern: Hashable, Sendable {
         /// The options as PCRE2's flag bits.
         package let rawValue: UInt32
 
-        /// The options that PCRE2's bits stand for.
+        /// Creates the options from PCRE2's flag bits.
         package init(rawValue: UInt32) { self.rawValue = rawValue }
 
         /// Matches letters regardless of their case, like `(?i)`.
@@ -83,7 +83,7 @@ package struct Pattern: Hashable, Sendable {
     private let compiled: CompiledPattern
 
     /// Compiles a pattern.
-    /// - Throws: If the text is no regular expression, or is longer than ``maxLength``.
+    /// - Throws: If the text is not a regular expression, or is longer than ``maxLength``.
     package init(_ text: String, _ options: Options = []) throws(Invalid) {
         self.text = text
         self.options = options

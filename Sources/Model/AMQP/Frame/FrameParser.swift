@@ -7,8 +7,8 @@ public enum FrameParser {
     ///
     /// - Parameters:
     ///   - bytes: The received bytes. The payload of the result points into them.
-    ///   - maxFrameSize: The negotiated limit of a whole frame in bytes, or 0 for no limit. Like RabbitMQ, this also
-    ///     accepts a payload of that size, because some clients count only the payload.
+    ///   - maxFrameSize: The negotiated limit of a whole frame in bytes, or 0 for no limit. As in RabbitMQ, only the
+    ///     payload is compared with the limit, because some clients do not count the frame's overhead.
     /// - Returns: The frame, or nil if more bytes are needed.
     /// - Throws: If the frame is too large, lacks the frame-end octet, or has an unknown type.
     @inlinable @inline(__always)

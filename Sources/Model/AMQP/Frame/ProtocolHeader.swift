@@ -10,7 +10,7 @@ public enum ProtocolHeader {
     public enum Outcome: Sendable {
         /// More bytes are needed to decide.
         case incomplete
-        /// The complete header of AMQP 0-9-1.
+        /// The complete header of AMQP 0-9-1, or that of AMQP 0-9, which is treated the same.
         case amqp091
         /// Something else: another protocol, or another version.
         case other

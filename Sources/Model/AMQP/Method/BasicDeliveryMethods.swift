@@ -166,7 +166,7 @@ public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
     /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 72)
 
-    /// The method has only a reserved argument.
+    /// Creates the method for sending. Its only argument is a reserved field.
     public init() {}
 
     /// - Throws: If the arguments are truncated or malformed.
@@ -324,7 +324,9 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
     /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
-        writer.write(UInt8((multiple ? 1 : 0) | (requeue ? 2 : 0)))
+        let multipleBit: UInt8 = multiple ? 1 : 0
+        let requeueBit: UInt8 = requeue ? 2 : 0
+        writer.write(multipleBit | requeueBit)
     }
 }
 
@@ -364,6 +366,8 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
         writer.writeShortString(routingKey)
-        writer.write(UInt8((mandatory ? 1 : 0) | (immediate ? 2 : 0)))
+        let mandatoryBit: UInt8 = mandatory ? 1 : 0
+        let immediateBit: UInt8 = immediate ? 2 : 0
+        writer.write(mandatoryBit | immediateBit)
     }
 }

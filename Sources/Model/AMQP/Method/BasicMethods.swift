@@ -82,7 +82,12 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.writeShortString(consumerTag)
-        writer.write(UInt8((noLocal ? 1 : 0) | (noAck ? 2 : 0) | (exclusive ? 4 : 0) | (noWait ? 8 : 0)))
+        var bits: UInt8 = 0
+        if noLocal { bits |= 1 }
+        if noAck { bits |= 2 }
+        if exclusive { bits |= 4 }
+        if noWait { bits |= 8 }
+        writer.write(bits)
         writer.write(arguments)
     }
 }

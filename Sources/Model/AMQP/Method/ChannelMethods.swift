@@ -77,9 +77,9 @@ package struct ChannelClose: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 20, methodID: 40)
     package var replyCode: UInt16
     package var replyText: String
-    /// Class of the method that failed, or 0.
+    /// The class id of the method that caused the close, or 0 if no method did.
     package var classID: UInt16
-    /// Method that failed, or 0.
+    /// The id of the method that caused the close, or 0 if no method did.
     package var methodID: UInt16
 
     package init(replyCode: UInt16 = 0, replyText: String = "", classID: UInt16 = 0, methodID: UInt16 = 0) {

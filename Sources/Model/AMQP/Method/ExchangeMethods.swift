@@ -47,10 +47,13 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
         writer.writeShortString(type)
-        writer.write(
-            UInt8(
-                (passive ? 1 : 0) | (durable ? 2 : 0) | (autoDelete ? 4 : 0) | (`internal` ? 8 : 0) | (noWait ? 16 : 0))
-        )
+        var bits: UInt8 = 0
+        if passive { bits |= 1 }
+        if durable { bits |= 2 }
+        if autoDelete { bits |= 4 }
+        if `internal` { bits |= 8 }
+        if noWait { bits |= 16 }
+        writer.write(bits)
         writer.write(arguments)
     }
 }
@@ -89,7 +92,10 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
-        writer.write(UInt8((ifUnused ? 1 : 0) | (noWait ? 2 : 0)))
+        var bits: UInt8 = 0
+        if ifUnused { bits |= 1 }
+        if noWait { bits |= 2 }
+        writer.write(bits)
     }
 }
 

@@ -69,8 +69,9 @@ package enum Method: Hashable, Sendable {
     /// - Throws: If the method is unknown, or its arguments are malformed.
     package static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
         var reader = WireReader(payload)
-        guard let word = try? reader.readUInt32() else { throw .malformed(MethodID(rawValue: 0), .truncated) }
-        let id = MethodID(rawValue: word)
+        // A payload that is too short for a method id is reported with the id 0.
+        guard let rawID = try? reader.readUInt32() else { throw .malformed(MethodID(rawValue: 0), .truncated) }
+        let id = MethodID(rawValue: rawID)
         do throws(WireError) {
             let method: Method
             switch id {

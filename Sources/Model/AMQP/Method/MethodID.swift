@@ -36,6 +36,7 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
     /// The same as ``name``.
     public var description: String { name }
 
+    /// Matches a `case` such as `BasicPublish.id` in a `switch` by comparing the two integers.
     @inlinable
     static func ~= (pattern: MethodID, value: MethodID) -> Bool { pattern.rawValue == value.rawValue }
 }

@@ -31,7 +31,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
-        let bits = try reader.readUInt8()
+        let bits = try reader.readUInt8()  // The flags share one byte, the first flag in the lowest bit.
         passive = bits & 1 != 0
         durable = bits & 2 != 0
         exclusive = bits & 4 != 0
@@ -43,9 +43,13 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
-        writer.write(
-            UInt8(
-                (passive ? 1 : 0) | (durable ? 2 : 0) | (exclusive ? 4 : 0) | (autoDelete ? 8 : 0) | (noWait ? 16 : 0)))
+        var bits: UInt8 = 0  // The flags share one byte, the first flag in the lowest bit.
+        if passive { bits |= 1 }
+        if durable { bits |= 2 }
+        if exclusive { bits |= 4 }
+        if autoDelete { bits |= 8 }
+        if noWait { bits |= 16 }
+        writer.write(bits)
         writer.write(arguments)
     }
 }
@@ -196,7 +200,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
-        let bits = try reader.readUInt8()
+        let bits = try reader.readUInt8()  // The flags share one byte, the first flag in the lowest bit.
         ifUnused = bits & 1 != 0
         ifEmpty = bits & 2 != 0
         noWait = bits & 4 != 0
@@ -205,7 +209,11 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
-        writer.write(UInt8((ifUnused ? 1 : 0) | (ifEmpty ? 2 : 0) | (noWait ? 4 : 0)))
+        var bits: UInt8 = 0  // The flags share one byte, the first flag in the lowest bit.
+        if ifUnused { bits |= 1 }
+        if ifEmpty { bits |= 2 }
+        if noWait { bits |= 4 }
+        writer.write(bits)
     }
 }
 

@@ -57,6 +57,7 @@ public struct BasicProperties: Hashable, Sendable {
     public init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())
+        // All properties fit into one word of flags, so a second word is an error.
         guard !flags.contains(.more) else { throw .malformed }
         if flags.contains(.contentType) { contentType = try reader.readShortText() }
         if flags.contains(.contentEncoding) { contentEncoding = try reader.readShortText() }

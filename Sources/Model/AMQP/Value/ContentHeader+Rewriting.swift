@@ -13,7 +13,8 @@ extension ContentHeader {
     /// at the end.
     ///
     /// Everything else is copied byte for byte, so values that this library cannot read are kept. A header table that
-    /// becomes empty is left out.
+    /// becomes empty is left out. `change` is called with the name of each existing header, and decides what happens
+    /// to that header.
     /// - Throws: If the payload is not a content header.
     public static func rewriteProperties(
         of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding newHeaders: FieldTable = FieldTable(),
@@ -24,11 +25,13 @@ extension ContentHeader {
         let classWeightAndBodySizeBytes = 2 + 2 + 8
         _ = try reader.readBytes(classWeightAndBodySizeBytes)
         var flags = PropertyFlags(rawValue: try reader.readUInt16())
-        // If there are no headers to change or add, copy the properties unchanged.
-        guard scan.headers?.isEmpty == false || !newHeaders.isEmpty else {
+        let hasHeadersToChangeOrAdd = scan.headers?.isEmpty == false || !newHeaders.isEmpty
+        guard hasHeadersToChangeOrAdd else {
             writer.write(flags.rawValue)
             return writer.write(reader.readRest())
         }
+
+        // Copy the flags and the two properties that come before the header table.
         let flagsOffset = writer.count
         flags.insert(.headers)
         writer.write(flags.rawValue)
@@ -36,6 +39,8 @@ extension ContentHeader {
         if flags.contains(.contentEncoding) { writer.writeShortBytes(try reader.readShortBytes()) }
         // Skip the original header table, which `scan` already points to.
         if scan.headers != nil { _ = try reader.readLongBytes() }
+
+        // Write the new table. Its length is known only at the end, so it starts with a placeholder.
         let lengthOffset = writer.count
         writer.write(UInt32(0))
         if let headers = scan.headers { try rewriteHeaders(headers, into: &writer, change) }
@@ -49,9 +54,12 @@ extension ContentHeader {
         } else {
             writer.overwrite(UInt32(tableSize), at: lengthOffset)
         }
+
+        // The properties after the table are unchanged.
         writer.write(reader.readRest())
     }
 
+    /// Copies the encoded name-value pairs of a header table. Each is kept, dropped or renamed, as `change` decides.
     private static func rewriteHeaders(
         _ pairs: UnsafeRawBufferPointer, into writer: inout WireWriter,
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
@@ -61,7 +69,8 @@ extension ContentHeader {
             let name = try reader.readShortBytes()
             let valueStart = pairs.count - reader.remaining
             try FieldValue.skip(&reader)
-            let value = UnsafeRawBufferPointer(rebasing: pairs[valueStart..<(pairs.count - reader.remaining)])
+            let valueEnd = pairs.count - reader.remaining
+            let value = UnsafeRawBufferPointer(rebasing: pairs[valueStart..<valueEnd])
             switch change(name) {
             case .keep: writer.writeShortBytes(name)
             case .drop: continue

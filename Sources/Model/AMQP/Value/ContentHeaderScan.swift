@@ -41,6 +41,7 @@ public struct ContentHeaderScan {
         }
     }
 
+    /// The result of the fast path, for a message whose only property that matters to the broker is its delivery mode.
     @inlinable
     init(bodySize: UInt64, deliveryMode: UInt8) {
         self.bodySize = bodySize
@@ -52,14 +53,18 @@ public struct ContentHeaderScan {
         hasAddresses = false
     }
 
+    /// The general path. It reads the properties that `flags` marks as present, in their order on the wire, and skips
+    /// those that the broker does not need. `properties` must be positioned just after the flags.
     @usableFromInline
     init(bodySize: UInt64, flags: PropertyFlags, properties: WireReader) throws(WireError) {
         var reader = properties
+        // All properties fit into one word of flags, so a second word is an error.
         guard !flags.contains(.more) else { throw .malformed }
         self.bodySize = bodySize
         if flags.contains(.contentType) { _ = try reader.readShortBytes() }
         if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
         headers = flags.contains(.headers) ? try reader.readLongBytes() : nil
+        // Validate the headers, and look for `CC` and `BCC` among them.
         var hasAddresses = false
         var pairs = WireReader(headers ?? UnsafeRawBufferPointer(start: nil, count: 0))
         while pairs.remaining > 0 {
@@ -83,7 +88,8 @@ public struct ContentHeaderScan {
 }
 
 extension FieldTable {
-    /// Validates the encoded name-value pairs of a table without decoding them.
+    /// Validates the encoded name-value pairs of a table without decoding them. `depth` is the number of tables and
+    /// arrays that enclose the table.
     static func check(_ pairs: UnsafeRawBufferPointer, depth: Int = 0) throws(WireError) {
         guard depth < nestingLimit else { throw .malformed }
         var reader = WireReader(pairs)
@@ -99,6 +105,8 @@ extension FieldValue {
     /// - Throws: If the bytes are truncated or malformed.
     public static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
 
+    /// Reads a value's type letter (see the cases of ``FieldValue``), and skips as many bytes as that type takes.
+    /// Tables (`F`) and arrays (`A`) are checked recursively. `depth` is the nesting depth of the value's container.
     fileprivate static func check(_ reader: inout WireReader, depth: Int) throws(WireError) {
         switch try reader.readUInt8() {
         case UInt8(ascii: "t"), UInt8(ascii: "b"), UInt8(ascii: "B"): _ = try reader.readBytes(1)

@@ -4,6 +4,7 @@ extension FieldTable {
     /// - Throws: If the bytes are truncated or malformed.
     public init(decodingPairs reader: inout WireReader) throws(WireError) { try self.init(&reader, depth: 0) }
 
+    /// Reads name-value pairs until the bytes end. `depth` is the number of tables and arrays that enclose this table.
     init(_ reader: inout WireReader, depth: Int) throws(WireError) {
         guard depth < Self.nestingLimit else { throw .malformed }
         self.init()
@@ -13,6 +14,7 @@ extension FieldTable {
         }
     }
 
+    /// Writes the name-value pairs without the table's length prefix.
     func encodePairs(into writer: inout WireWriter) {
         for pair in pairs {
             writer.writeShortString(pair.name)

@@ -55,16 +55,19 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// Sorts the pairs by name, as RabbitMQ does with a message's headers after it has modified them.
     public mutating func sort() {
         // Pairs with the same name keep their order.
-        let order = pairs.indices.sorted { left, right in
+        let sortedIndices = pairs.indices.sorted { left, right in
             let leftName = pairs[left].name.utf8
             let rightName = pairs[right].name.utf8
             return leftName.elementsEqual(rightName) ? left < right : leftName.lexicographicallyPrecedes(rightName)
         }
-        pairs = order.map { pairs[$0] }
+        pairs = sortedIndices.map { pairs[$0] }
     }
 
-    /// Why the table cannot be sent, or could not be decoded from disk after a restart; nil if it is valid. Only tables
-    /// that were converted from JSON can be invalid.
+    /// The limit that the table exceeds, as text for an error message; nil if the table is valid. The limits are on its
+    /// nesting depth, the length of its names and its encoded size.
+    ///
+    /// An invalid table cannot be sent, and could not be decoded from disk after a restart. Only tables that were
+    /// converted from JSON can be invalid.
     public var flaw: String? {
         if let flaw = flaw(depth: 0) { return flaw }
         var writer = WireWriter()
@@ -72,6 +75,8 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         return writer.count > Self.byteLimit ? "all together they have up to \(Self.byteLimit) bytes" : nil
     }
 
+    /// Describes the first name that is too long, or the first value that is nested too deeply; nil if there is none.
+    /// `depth` is the number of tables and arrays that enclose this table.
     fileprivate func flaw(depth: Int) -> String? {
         guard depth < Self.nestingLimit else { return Self.tooDeep }
         for pair in pairs {
@@ -87,6 +92,8 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
 }
 
 extension FieldValue {
+    /// Describes the first limit that a table or array in this value exceeds; nil if there is none. `depth` is the
+    /// nesting depth of the value's container.
     fileprivate func flaw(depth: Int) -> String? {
         switch self {
         case .table(let table): return table.flaw(depth: depth + 1)

@@ -1,4 +1,6 @@
 extension FieldValue {
+    /// Reads a type letter (see the cases of ``FieldValue``), and then a value of that type. `depth` is the nesting
+    /// depth of the table or array that contains the value.
     init(_ reader: inout WireReader, depth: Int) throws(WireError) {
         switch try reader.readUInt8() {
         case UInt8(ascii: "t"): self = .boolean(try reader.readUInt8() != 0)
@@ -30,6 +32,7 @@ extension FieldValue {
         }
     }
 
+    /// Writes the letter that marks the value's type, and then the value.
     func encode(into writer: inout WireWriter) {
         func writeType(_ letter: Unicode.Scalar) { writer.write(UInt8(ascii: letter)) }
         switch self {

@@ -50,7 +50,8 @@ public enum FieldValue: Hashable, Sendable {
         case (.int64(let left), .int64(let right)): left == right
         case (.float(let left), .float(let right)): left.bitPattern == right.bitPattern || left == right
         case (.double(let left), .double(let right)): left.bitPattern == right.bitPattern || left == right
-        case (.decimal(let scale, let left), .decimal(let other, let right)): scale == other && left == right
+        case (.decimal(let leftScale, let left), .decimal(let rightScale, let right)):
+            leftScale == rightScale && left == right
         case (.bytes(let left), .bytes(let right)), (.binary(let left), .binary(let right)): left == right
         case (.array(let left), .array(let right)): left == right
         case (.timestamp(let left), .timestamp(let right)): left == right

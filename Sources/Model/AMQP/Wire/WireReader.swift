@@ -79,9 +79,10 @@ public struct WireReader {
         return bytes
     }
 
-    /// Everything that is left.
+    /// Reads all the bytes that are left.
     @inlinable
     public mutating func readRest() -> UnsafeRawBufferPointer {
+        // Reading exactly the remaining bytes cannot fail, so the fallback is never used.
         reader.bytes(remaining) ?? reader.rest
     }
 }

@@ -52,6 +52,7 @@ public struct WireWriter: ~Copyable {
         if capacity - count < extra { grow(extra) }
     }
 
+    /// Doubles the capacity, or grows further if that is too little for `extra` more bytes.
     @usableFromInline @inline(never)
     mutating func grow(_ extra: Int) { reallocate(capacity: max(capacity * 2, count + extra)) }
 

@@ -54,7 +54,7 @@ package protocol Administering: Sendable {
 
     /// Reads up to `count` messages from the head of a queue. With `truncate`, each body is cut to that many bytes.
     ///
-    /// This changes the queue, whatever the `mode`: messages that stay are marked redelivered, and a quorum queue
+    /// This changes the queue in every `mode`. Messages that are requeued are marked redelivered, and a quorum queue
     /// counts the delivery.
     /// - Throws: `notFound` if the queue does not exist.
     func getMessages(

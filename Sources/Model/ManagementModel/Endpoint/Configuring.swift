@@ -50,7 +50,8 @@ extension Configuring {
         let newSettings = try parameter.settings(in: vhost)
         let oldIDs = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
         try await set(newSettings)
-        try await clear(oldIDs.filter { !newSettings.map(\.id).contains($0) })
+        let newIDs = newSettings.map(\.id)
+        try await clear(oldIDs.filter { !newIDs.contains($0) })
     }
 
     /// Removes the settings that the parameter stands for.
@@ -58,6 +59,7 @@ extension Configuring {
         try await clear(try await settingIDs(component: component, id))
     }
 
+    /// The IDs of the settings that a stored parameter stands for; empty if there is no such parameter.
     private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
         let parameters = try await runtimeParameters(vhost: id.vhost)
         let parameter = parameters.first { $0.component == component && $0.name.exact == id.name.exact }
@@ -81,13 +83,13 @@ package struct Account: Hashable, Sendable {
     /// The user, with the hash of the password.
     package let user: UserInfo
     private let tags: EndpointUser
-    private let permitted: Set<ExactName>
+    private let permittedVhosts: Set<ExactName>
 
     /// Creates an account. `vhosts` are the vhosts in which the user has permissions.
     package init(_ user: UserInfo, vhosts: Set<ExactName>) {
         self.user = user
         tags = EndpointUser(name: user.name, tags: Set(user.tags.compactMap(EndpointUser.Tag.init)))
-        permitted = vhosts
+        permittedVhosts = vhosts
     }
 
     /// Whether the user has a tag, or another tag that includes it.
@@ -97,11 +99,11 @@ package struct Account: Hashable, Sendable {
     package func isNamed(_ name: String?) -> Bool { name.exact == user.name.exact }
 
     /// Whether the user sees that a vhost exists, and its limits.
-    package func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost.exact) }
+    package func sees(vhost: String) -> Bool { has(.monitoring) || permittedVhosts.contains(vhost.exact) }
 
     /// Whether the user sees the queues, exchanges, bindings and policies of a vhost.
-    package func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permitted.contains(vhost.exact) }
+    package func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permittedVhosts.contains(vhost.exact) }
 
-    /// Whether the user sees the connections, channels and consumers of a user.
+    /// Whether this user sees the connections, channels and consumers that belong to the user `name`.
     package func sees(clientsOf name: String?) -> Bool { has(.monitoring) || isNamed(name) }
 }

@@ -49,10 +49,11 @@ extension EndpointCapabilities {
 
     /// The values that a policy's `apply-to` accepts. RabbitMQ has a value for each queue type since 3.13.
     package var policyTargets: [String] {
-        let kinds = ["queues", "exchanges", "all"]
-        let types = ["classic_queues", "quorum_queues"]
-        if product == .warren { return kinds + types }
-        return product == .rabbitMQ && isAtLeast(3, 13) ? kinds + types + ["streams"] : kinds
+        let generalTargets = ["queues", "exchanges", "all"]
+        let queueTypeTargets = ["classic_queues", "quorum_queues"]
+        if product == .warren { return generalTargets + queueTypeTargets }
+        if product == .rabbitMQ, isAtLeast(3, 13) { return generalTargets + queueTypeTargets + ["streams"] }
+        return generalTargets
     }
 
     /// The types of queues that can be declared, the usual one first.

@@ -44,7 +44,8 @@ extension EndpointError {
         }
     }
 
-    /// Whether a requested change may have been made despite this error, or may still be made later.
+    /// Whether a requested change may have been made despite this error, or may still be made later. This is so if the
+    /// request may have reached the broker, but no clear answer came back.
     package var leavesResultUnknown: Bool {
         switch self {
         case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, .connectionClosed, _): true
@@ -106,7 +107,10 @@ extension EndpointError: CustomStringConvertible {
             case .notRecorded:
                 "this is not in the recording"
             }
-        return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
+        let printableCharacters = text.unicodeScalars.map { scalar -> Character in
+            scalar.properties.generalCategory == .control ? " " : Character(scalar)
+        }
+        return String(printableCharacters)
     }
 
     /// The ``message`` without "… did not begin", for a caller that names the operation itself.
@@ -117,7 +121,7 @@ extension EndpointError: CustomStringConvertible {
 }
 
 extension UnreachableReason {
-    /// What the user can do about it.
+    /// What the user can do to reach the endpoint.
     fileprivate var advice: String {
         switch self {
         case .certificate(.untrusted): "if it was issued by a private CA, use --cacertfile"

@@ -40,10 +40,11 @@ extension EndpointUser: Decodable {
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
-        let list: [String]? = container.lenient(.tags)
-        let text: String? = container.lenient(.tags)
-        let words = list ?? text?.split(separator: ",").map { $0.filter { !$0.isWhitespace } } ?? []
-        tags = Set(words.compactMap(Tag.init))
-        isImpersonator = words.contains("impersonator")
+        let tagArray: [String]? = container.lenient(.tags)
+        let tagText: String? = container.lenient(.tags)
+        let namesInText: [String]? = tagText?.split(separator: ",").map { part in part.filter { !$0.isWhitespace } }
+        let tagNames = tagArray ?? namesInText ?? []
+        tags = Set(tagNames.compactMap(Tag.init))
+        isImpersonator = tagNames.contains("impersonator")
     }
 }

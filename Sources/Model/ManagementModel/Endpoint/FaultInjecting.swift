@@ -46,9 +46,9 @@ public enum NodeFault: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// Starts or ends a fault of a link.
 public enum LinkFault: String, Hashable, Sendable, Codable, CaseIterable {
-    /// No data passes.
+    /// The link carries no data.
     case cut
-    /// All data takes ``slowMilliseconds`` longer.
+    /// The link delays all data by ``slowMilliseconds``.
     case slow
     /// The link works again, at full speed.
     case heal

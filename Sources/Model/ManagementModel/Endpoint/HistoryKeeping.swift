@@ -5,7 +5,7 @@ package protocol HistoryKeeping: Sendable {
     func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample]
 }
 
-/// Something that has charts.
+/// The object whose statistics a chart shows.
 package enum ChartSubject: Hashable, Sendable {
     /// The whole broker.
     case overview

@@ -61,9 +61,8 @@ package protocol Inspecting: Sendable {
     /// works.
     func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry]
 
-    /// The queues that hold messages, each with only its name, its message count and the size of its messages. This
-    /// supplies the figures that ``everyQueue(vhost:)`` lacks, in a reply that is a tenth of the size of the full
-    /// statistics.
+    /// The queues that hold messages, each with only its name, its message count and the size of its messages.
+    /// ``everyQueue(vhost:)`` lacks these figures. The reply is a tenth of the size of one with full statistics.
     func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 }
 
@@ -71,7 +70,7 @@ extension Inspecting {
     /// Returns an empty list. This is the default for endpoints without operator policies.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] { [] }
 
-    /// Reads page by page. This is the default for endpoints without a cheaper way.
+    /// Reads every queue page by page, without statistics. This is the default for endpoints without a cheaper way.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         try await everyQueue(vhost: vhost, withStatistics: false)
     }
@@ -89,12 +88,14 @@ extension Inspecting {
         }
     }
 
-    /// Reads whole queues. This is the default for endpoints that cannot leave fields out.
+    /// Lists every queue and keeps only its settings. This is the default for endpoints that cannot request selected
+    /// fields.
     package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
         try await everyQueue(vhost: nil).map(QueueOutline.init)
     }
 
-    /// Reads whole queues. This is the default for endpoints that cannot leave fields out.
+    /// Lists every queue and keeps only its counts. This is the default for endpoints that cannot request selected
+    /// fields.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] { try await queueCountsByPage() }
 
     /// Reads the counts of all queues page by page, keeping only one page of full queues in memory at a time.
@@ -106,9 +107,10 @@ extension Inspecting {
         }
     }
 
-    /// Filters the list of every queue. This is the default for endpoints that include the statistics in that list.
+    /// Lists every queue and keeps those that hold messages. This is the default for endpoints whose
+    /// ``everyQueue(vhost:)`` includes the statistics.
     package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
-        try await everyQueue(vhost: vhost).filter { $0.messages ?? 0 > 0 }
+        try await everyQueue(vhost: vhost).filter { ($0.messages ?? 0) > 0 }
     }
 
     /// The policies of a vhost, or of all vhosts, followed by the operator policies.
@@ -132,8 +134,10 @@ extension Inspecting {
         while true {
             let page = try await queues(request)
             if let queue = page.items.first(where: { $0.id == id }) { return queue }
-            let hasNextPage =
-                page.page == request.page && !page.items.isEmpty && request.page * request.pageSize < page.filteredCount
+            // If the list has shrunk so that this page no longer exists, the endpoint returns a different page.
+            let isRequestedPage = page.page == request.page
+            let queuesListedSoFar = request.page * request.pageSize
+            let hasNextPage = isRequestedPage && !page.items.isEmpty && queuesListedSoFar < page.filteredCount
             guard hasNextPage else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
             request.page += 1
         }
@@ -141,10 +145,11 @@ extension Inspecting {
 
     /// Checks that a classic queue is empty before it is deleted, because the broker's own `if-empty` ignores
     /// unacknowledged messages. This lists the queue without statistics, because only then is its message count exact.
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it has ready or unacknowledged messages.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the queue has ready or unacknowledged messages, or if the
+    ///   broker does not report its message count.
     package func requireNoMessages(in id: QueueID) async throws(EndpointError) {
         let queue = try await listedQueue(id, withStatistics: false)
-        guard queue.messages != 0 else { return }
+        if queue.messages == 0 { return }
         guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {
             throw .notBegun("the deletion", reason: "the broker does not report whether the queue is empty")
         }
@@ -163,6 +168,7 @@ extension Inspecting {
         try await everyPage(in: vhost, channels)
     }
 
+    /// Calls `list` for one page after another, and returns the items of all pages. A nil `vhost` means all vhosts.
     private func everyPage<Item>(
         in vhost: String?, _ list: (ListRequest) async throws(EndpointError) -> Page<Item>
     ) async throws(EndpointError) -> [Item] {

@@ -21,15 +21,18 @@ package struct ListRequest: Hashable, Sendable {
         self.vhost = vhost
     }
 
-    /// Cuts this request's page out of a complete list. A page past the end is empty.
+    /// Filters a complete list by this request's vhost and name filter, and returns the requested page. A page past the
+    /// end is empty. The two closures return an item's name and its vhost.
     package func page<Item>(
         of items: [Item], name: (Item) -> String, vhost vhostOf: (Item) -> String?
     ) -> Page<Item> {
-        let itemsInVhost = vhost.map { vhost in items.filter { vhostOf($0).exact == vhost.exact } } ?? items
+        var itemsInVhost = items
+        if let vhost { itemsInVhost = items.filter { vhostOf($0).exact == vhost.exact } }
         let lowercaseFilter = nameFilter.lowercased()
-        let matchingItems =
-            lowercaseFilter.isEmpty
-            ? itemsInVhost : itemsInVhost.filter { name($0).lowercased().contains(lowercaseFilter) }
+        var matchingItems = itemsInVhost
+        if !lowercaseFilter.isEmpty {
+            matchingItems = itemsInVhost.filter { name($0).lowercased().contains(lowercaseFilter) }
+        }
         return Page(slicing: matchingItems, page: page, pageSize: pageSize, totalCount: itemsInVhost.count)
     }
 }

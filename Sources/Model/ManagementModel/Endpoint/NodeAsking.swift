@@ -19,7 +19,8 @@ package protocol NodeAsking: Sendable {
     /// as in RabbitMQ 3.
     func identity() async throws(EndpointError) -> EndpointCapabilities
 
-    /// Some quorum queues, found through the Prometheus port, for a console that cannot list queues. May be empty.
+    /// Finds quorum queues through the Prometheus port, for a console that cannot list queues. The result may be
+    /// incomplete or empty.
     func quorumQueues() async -> [QueueID]
 
     /// Lists the nodes with only their names and whether they are running. If a node is unresponsive, RabbitMQ 4

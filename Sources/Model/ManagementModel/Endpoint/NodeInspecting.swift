@@ -50,8 +50,8 @@ package struct NodeFigures: Sendable {
         package init(_ id: QueueID) { self.id = id }
     }
 
-    /// The node's names and versions, and the message counters and object totals of its own clients. The queue totals
-    /// are not filled in.
+    /// The overview of this node alone: its message counters and object totals cover only its own clients. The queue
+    /// totals are not filled in.
     package var overview: Overview
     /// Memory, disk and alarms.
     package var node: NodeInfo

@@ -99,6 +99,8 @@ extension QueueCounts.Entry {
         total = queue.messages
         guard let stats = queue.messageStats else { return }
         delivered = stats.deliverGet?.value
-        settled = [stats.ack, stats.deliverNoAck, stats.getNoAck].reduce(0) { $0 &+ ($1?.value ?? 0) }
+        // A delivery that needs no acknowledgement is settled at once. The sum must not trap on a broker's numbers.
+        let settledCounters = [stats.ack, stats.deliverNoAck, stats.getNoAck]
+        settled = settledCounters.reduce(0) { sum, counter in sum &+ (counter?.value ?? 0) }
     }
 }

@@ -19,7 +19,7 @@ package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
     /// By acknowledgements per second.
     case ackRate = "message_stats.ack_details.rate"
 
-    /// The field's value for one queue: a number, or `nil` where it is a text or not provided.
+    /// A queue's value of a numeric field; nil if this is a text field, or if the broker did not report the value.
     package func number(of queue: QueueInfo) -> Double? {
         switch self {
         case .name, .vhost, .type, .state, .node: nil
@@ -34,7 +34,7 @@ package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// The field's text for one queue, or `nil` where it is a number or not provided.
+    /// A queue's value of a text field; nil if this is a numeric field, or if the broker did not report the value.
     package func text(of queue: QueueInfo) -> String? {
         switch self {
         case .name: queue.name
@@ -53,6 +53,7 @@ extension [QueueInfo] {
     /// The queues sorted by a field, in the order of ``QueueSortKey/isBefore(_:descending:)``. O(n log n).
     package func sorted(by field: QueueSortField, descending: Bool = false) -> [QueueInfo] {
         let keys = map { QueueSortKey($0, by: field) }
-        return indices.sorted { keys[$0].isBefore(keys[$1], descending: descending) }.map { self[$0] }
+        let sortedIndices = indices.sorted { keys[$0].isBefore(keys[$1], descending: descending) }
+        return sortedIndices.map { self[$0] }
     }
 }

@@ -20,11 +20,13 @@
     /// Whether this queue comes before another. Missing values come last in both directions. Equal values are sorted by
     /// queue id, so that rows do not jump between two refreshes.
     package func isBefore(_ other: QueueSortKey, descending: Bool) -> Bool {
-        Self.isBefore(number, other.number, descending) ?? Self.isBefore(text, other.text, descending)
-            ?? (id < other.id)
+        if let isBeforeByNumber = Self.isBefore(number, other.number, descending) { return isBeforeByNumber }
+        if let isBeforeByText = Self.isBefore(text, other.text, descending) { return isBeforeByText }
+        return id < other.id
     }
 
-    /// Whether one value comes before another; `nil` if they are equal.
+    /// Whether `left` comes before `right`; nil if they are equal, so that the caller can break the tie. A missing
+    /// value comes last, even in descending order.
     @inlinable package static func isBefore<Value: Comparable>(_ left: Value?, _ right: Value?, _ descending: Bool)
         -> Bool?
     {

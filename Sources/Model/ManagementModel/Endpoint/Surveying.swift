@@ -15,8 +15,8 @@ package protocol Surveying: Sendable {
     /// The samples of a virtual host's last ten minutes.
     func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters
 
-    /// The samples of a node's memory, free disk space and file descriptors. Samples from before the node started are
-    /// 0.
+    /// The samples of a node's memory, free disk space and file descriptors. A sample has the value 0 if it is from
+    /// before the node started.
     func past(ofNode name: String) async throws(EndpointError) -> KeptCounters
 
     /// The size of a node's write-ahead log; nil without the node's Prometheus metrics, and before RabbitMQ 4.3.
@@ -41,8 +41,8 @@ package protocol Surveying: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if it is closed.
     func channelCount(ofConnection name: String) async throws(EndpointError) -> Int?
 
-    /// The nodes that have an alarm, with no other figures. This needs only the `management` tag, which is not enough
-    /// to list the nodes.
+    /// The nodes that have an alarm, with no other figures. Unlike listing the nodes, this works for a user who has
+    /// only the `management` tag.
     func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
 
     func userLimits() async throws(EndpointError) -> [LimitInfo]

@@ -122,12 +122,12 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case caughtUp = "caught_up"
             /// A replica has lost its data; a new one takes its place.
             case dataLost = "data_lost"
-            /// A mirrored queue continues without a synchronised mirror that is down. Its publishes had waited for that
-            /// mirror.
+            /// A mirrored queue has stopped waiting for a synchronised mirror that is down. Until then, publishes to
+            /// the queue had waited for that mirror.
             case mirrorLost = "mirror_lost"
-            /// A polling console has observed a state, or has lost the ability to observe it. If `notBefore` is nil, it
-            /// is unknown when the state began. If there is no node, the console has lost contact with the whole
-            /// cluster.
+            /// A console has found a node in the event's `state`, or can no longer tell the node's state.
+            /// If `notBefore` is nil, it is unknown when the state began. If the event names no node, the console has
+            /// lost contact with the whole cluster.
             case observed
             /// A node has become a member of the cluster, or is no longer one.
             case joined, removed

@@ -5,7 +5,8 @@ extension JSONValue {
     package var json: String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        // Only a number that is not finite cannot be encoded.
-        return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? description
+        // Encoding fails only for an infinite number or a NaN, which JSON cannot express.
+        guard let data = try? encoder.encode(self) else { return description }
+        return String(decoding: data, as: UTF8.self)
     }
 }

@@ -32,7 +32,7 @@ extension JSONValue: Codable {
     /// - Throws: Only where the text is not JSON.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
-        // Frequent types first: a failed attempt takes ten times as long as a successful one.
+        // Try the frequent types first, because a failed attempt takes ten times as long as a successful one.
         if container.decodeNil() {
             self = .null
         } else if let value = try? container.decode(Int.self) {

@@ -13,15 +13,15 @@ package struct Measured: Hashable, Sendable {
     }
 
     /// Adds two measurements, ignoring a missing one. The sum has a rate only if both parts have one, because the rate
-    /// of one part would be mistaken for the whole. A part whose count is 0 may lack a rate.
+    /// of one part would be mistaken for the whole. The exception is a part whose count is 0, which needs no rate.
     package static func sum(_ one: Measured?, _ other: Measured?) -> Measured? {
         guard let one, let other else { return one ?? other }
-        let parts = [one, other].filter { $0.rate != nil || $0.value != 0 }
-        let rates = parts.compactMap(\.rate)
-        let hasAllRates = !rates.isEmpty && rates.count == parts.count
+        let rates = [one, other].compactMap(\.rate)
+        let lacksNeededRate = [one, other].contains { $0.rate == nil && $0.value != 0 }
+        let totalRate: Double? = rates.isEmpty || lacksNeededRate ? nil : rates.reduce(0, +)
         // A remote broker may report any number, so the sum must not trap on overflow.
         let (value, isTooLarge) = one.value.addingReportingOverflow(other.value)
-        return Measured(isTooLarge ? .max : value, rate: hasAllRates ? rates.reduce(0, +) : nil)
+        return Measured(isTooLarge ? .max : value, rate: totalRate)
     }
 }
 
@@ -43,7 +43,7 @@ extension KeyedDecodingContainer where Key == FieldName {
 }
 
 extension KeyedEncodingContainer where Key == FieldName {
-    /// Writes the pair `name` and `name_details`, or nothing for `nil`.
+    /// Writes the value to the field `name`, and its rate, if any, to `name_details`. Writes nothing for nil.
     mutating func encode(_ measured: Measured?, _ name: String) throws {
         guard let measured else { return }
         try encode(measured.value, forKey: FieldName(name))

@@ -19,10 +19,13 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
         var left = left.wrappedValue
         var right = right.wrappedValue
         // Routing compares names for every message, so this uses `withUTF8`, which is faster than the `utf8` view.
-        return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
+        return left.withUTF8 { leftBytes in
+            right.withUTF8 { rightBytes in leftBytes.count == rightBytes.count && leftBytes.elementsEqual(rightBytes) }
+        }
     }
 
-    /// Orders names as strings. If two names are equal as strings, their bytes decide.
+    /// Orders names as Swift orders strings. Two names that look alike but have different bytes are ordered by their
+    /// bytes, so that the order agrees with `==`.
     package static func < (left: ExactName, right: ExactName) -> Bool {
         let left = left.wrappedValue
         let right = right.wrappedValue

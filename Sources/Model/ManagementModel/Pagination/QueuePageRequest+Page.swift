@@ -10,7 +10,8 @@ extension QueuePageRequest {
         return positionsOnPage.replacingItems(by: positionsOnPage.items.map { queues[$0] })
     }
 
-    /// Like ``page(of:)``, but returns positions in a list of keys. O(n + pageSize log pageSize) on average.
+    /// Filters, sorts and pages like ``page(of:)``, but needs only each queue's sort key. The items of the returned
+    /// page are indices into `keys`. O(n + pageSize log pageSize) on average.
     package func positions(among keys: [QueueSortKey]) throws(EndpointError) -> Page<Int> {
         let positionsInVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
         var matchingPositions = try positionsMatchingFilter(positionsInVhost) { keys[$0].id.name }
@@ -23,6 +24,7 @@ extension QueuePageRequest {
         return Page(slicing: matchingPositions, page: page, pageSize: pageSize, totalCount: positionsInVhost.count)
     }
 
+    /// The positions of the queues that pass the name filter. `name` returns the name of the queue at a position.
     private func positionsMatchingFilter(_ positions: [Int], name: (Int) -> String) throws(EndpointError) -> [Int] {
         if nameFilter.isEmpty { return positions }
         guard usesRegex else {
@@ -37,12 +39,14 @@ extension [Int] {
     /// The maximum number of partitioning steps. A limit is needed because partitioning makes no progress among equal
     /// elements.
     private static var maxPartitionRounds: Int { 64 }
-    /// Partitioning stops once `part.count <= sortedPartFactor * range.count`. That part is then sorted normally.
+    /// Partitioning stops once the part left to sort is at most this many times as long as the requested range.
     private static var sortedPartFactor: Int { 4 }
 
     /// Sorts just enough that the positions in `range` hold the same elements as after a full sort (quickselect).
     fileprivate mutating func sort(only range: Range<Int>, by isBefore: (Int, Int) -> Bool) {
         guard !range.isEmpty else { return }
+        // `part` always contains `range`. Each round moves the elements that sort before a random pivot to the front,
+        // and narrows `part` to the side that contains `range`. A split inside `range` narrows nothing.
         var part = indices
         for _ in 0..<Self.maxPartitionRounds where part.count > Self.sortedPartFactor * range.count {
             let pivot = self[.random(in: part)]

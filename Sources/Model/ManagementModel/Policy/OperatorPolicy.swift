@@ -2,19 +2,23 @@
 package enum OperatorPolicy {
     /// Whether the operator policy's value (`limit`) overrides the value from the queue's own policy (`own`). Pass nil
     /// for a value that is missing or not an integer.
+    ///
+    /// For most settings, the smaller of two limits wins. The operator policy always wins if either value is nil, or
+    /// if the queue's own value is negative, which means no limit.
     package static func overrides(_ setting: String, own: Int?, with limit: Int?) -> Bool {
-        // A negative number means no limit.
         guard let own, own >= 0, let limit else { return true }
         return switch setting {
         case "queue-version": true
         case "target-group-size": limit > own
-        default: (0..<own).contains(limit)
+        default: limit >= 0 && limit < own
         }
     }
 
+    /// Combines the settings of an operator policy (`limits`) with those of the queue's own policy. If both have a
+    /// setting, ``overrides(_:own:with:)`` decides which value applies.
     static func merge(_ limits: [String: JSONValue], into own: [String: JSONValue]) -> [String: JSONValue] {
-        let overridingLimits = limits.filter {
-            overrides($0.key, own: own[$0.key]?.integerValue, with: $0.value.integerValue)
+        let overridingLimits = limits.filter { setting, limit in
+            overrides(setting, own: own[setting]?.integerValue, with: limit.integerValue)
         }
         return own.merging(overridingLimits) { _, limit in limit }
     }

@@ -5,6 +5,7 @@ import WarrenPattern
 /// Pass in queues that were listed without statistics, because with statistics RabbitMQ keeps reporting a queue's
 /// former policy for several seconds (findings/queue-reports-its-old-policy.sh).
 package final class PolicyIndex {
+    /// Identifies the policies that compete with each other: a vhost's ordinary policies, or its operator policies.
     private struct Group: Hashable {
         @ExactName var vhost: String
         let isOperator: Bool
@@ -23,9 +24,11 @@ package final class PolicyIndex {
 
     /// Creates an index of a list that has both policies and operator policies.
     package init(_ policies: [PolicyInfo], on broker: EndpointCapabilities) {
-        ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
-        byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { _, last in last }
+        let ordinaryPolicies = policies.filter { !$0.isOperator }
+        ordinary = Dictionary(grouping: ordinaryPolicies, by: \.vhost.exact)
+        byName = Dictionary(ordinaryPolicies.map { ($0.id, $0) }) { _, last in last }
         topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
+
         let emptyRanking = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
         // Insert the highest priority first, so that each insertion is a cheap append to the ranking.
         let highestFirst = policies.sorted {
@@ -33,31 +36,37 @@ package final class PolicyIndex {
         }
         for policy in highestFirst {
             let group = Group(vhost: policy.vhost, isOperator: policy.isOperator)
-            guard let error = rankings[group, default: emptyRanking].insert(policy, as: policy) else { continue }
-            leaveOut(policy, "the pattern '\(policy.pattern)' cannot be read: \(error)")
+            if let patternError = rankings[group, default: emptyRanking].insert(policy, as: policy) {
+                ignore(policy, cause: "the pattern '\(policy.pattern)' cannot be read: \(patternError)")
+            }
         }
     }
 
-    private func leaveOut(_ policy: PolicyInfo, _ cause: String) {
+    /// Adds a policy to ``ignoredPolicies``, and excludes it from later matching.
+    private func ignore(_ policy: PolicyInfo, cause: String) {
         ignoredPolicies.append((policy, cause))
         rankings[Group(vhost: policy.vhost, isOperator: policy.isOperator)]?.remove(policy.name)
     }
 
     /// The policy that the broker would choose for an object; nil if none matches, or if `subject` is nil.
+    ///
+    /// `subject` is the kind of object. With `isOperator`, the choice is among the operator policies. A policy whose
+    /// pattern cannot be evaluated for this name is added to ``ignoredPolicies``.
     package func matching(_ id: ObjectID, _ subject: PolicySubject?, isOperator: Bool = false) -> PolicyInfo? {
         guard let subject, let ranking = rankings[Group(vhost: id.vhost, isOperator: isOperator)] else { return nil }
         let (winner, undecided) = ranking.choose(for: id.name, subject, budget: &budget)
-        for (policy, cause) in undecided { leaveOut(policy, "\(cause)") }
+        for (policy, cause) in undecided { ignore(policy, cause: "\(cause)") }
         return winner
     }
 
     /// The settings of the policy with this name; empty if `policy` is nil or unknown.
     package func definition(_ policy: String?, in vhost: String) -> [String: JSONValue] {
-        policy.flatMap { byName[ObjectID(vhost: vhost, name: $0)] }?.definition ?? [:]
+        guard let policy else { return [:] }
+        return byName[ObjectID(vhost: vhost, name: policy)]?.definition ?? [:]
     }
 
-    /// The settings of a queue's policy and operator policy together. Without statistics, RabbitMQ 3.10 reports neither
-    /// these settings nor the operator policy.
+    /// The settings of a queue's policy and operator policy together. They are computed from the index if the broker
+    /// did not report them. RabbitMQ 3.10 leaves them out of a list without statistics.
     package func definition(of queue: QueueInfo) -> [String: JSONValue] {
         queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
     }
@@ -66,7 +75,8 @@ package final class PolicyIndex {
     /// too.
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
         let knownSettings = definition(of: queue)
-        guard queue.effectivePolicyDefinition == nil else { return knownSettings }
+        let isReportedByBroker = queue.effectivePolicyDefinition != nil
+        if isReportedByBroker { return knownSettings }
         let possibleOperatorPolicies = ignoredPolicies.map(\.policy).filter {
             $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic)
         }
@@ -86,6 +96,7 @@ package final class PolicyIndex {
         exchange.alternateExchange ?? definition(exchange.policy, in: exchange.vhost)["alternate-exchange"]?.stringValue
     }
 
+    /// The settings of the policy named `policy`, merged with those of the operator policy that matches the queue.
     private func definition(of queue: QueueInfo, whosePolicyIs policy: String?) -> [String: JSONValue] {
         let operatorPolicy = matching(queue.id, PolicySubject(queueType: queue.type), isOperator: true)
         return OperatorPolicy.merge(operatorPolicy?.definition ?? [:], into: definition(policy, in: queue.vhost))

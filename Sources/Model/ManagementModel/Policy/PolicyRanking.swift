@@ -6,7 +6,7 @@ package struct PolicyRank: Comparable, Sendable {
     let name: String
     let priority: Int
 
-    /// Names are compared by their bytes.
+    /// Creates the rank of the policy with this name and priority. Names are compared by their bytes.
     package init(name: String, priority: Int) {
         self.name = name
         self.priority = priority
@@ -29,7 +29,9 @@ package struct PolicyRanking<Value> {
         /// The compiled pattern. Compiling can fail, because a broker may have accepted the pattern with a different
         /// release of PCRE2.
         let pattern: Result<Pattern, Pattern.Invalid>
+        /// The bytes with which every matching name starts; empty if unknown.
         let prefix: [UInt8]
+        /// The kinds of object that the policy can apply to.
         let subjects: [PolicySubject]
     }
 
@@ -38,8 +40,10 @@ package struct PolicyRanking<Value> {
     /// The policies in order of rank, highest first.
     private var entries: [Entry] = []
 
-    /// If `skipsByPrefix` is true and a pattern starts with `^` and literal text, the pattern is not evaluated for
-    /// names that do not start with that text.
+    /// Creates an empty ranking. `table` says which settings each queue type supports.
+    ///
+    /// `skipsByPrefix` saves work: a pattern that starts with `^` and literal text is then not evaluated for names that
+    /// do not start with that text.
     package init(_ table: PolicyTable, skipsByPrefix: Bool = false) {
         self.table = table
         self.skipsByPrefix = skipsByPrefix
@@ -51,7 +55,8 @@ package struct PolicyRanking<Value> {
     /// The policy with exactly this name.
     package subscript(name: String) -> Value? { entries.first { $0.rank.name.exact == name.exact }?.value }
 
-    /// Adds a policy whose name is not in the ranking yet. Returns the error if its pattern is invalid.
+    /// Adds a policy whose name is not in the ranking yet. `value` is what lookups return for it.
+    /// - Returns: The error if the policy's pattern is invalid, otherwise nil. The policy is added in both cases.
     @discardableResult
     package mutating func insert(_ value: Value, as policy: PolicyInfo) -> Pattern.Invalid? {
         let entry = Entry(
@@ -59,8 +64,10 @@ package struct PolicyRanking<Value> {
             pattern: Result { () throws(Pattern.Invalid) in try Pattern(policy.pattern) },
             prefix: skipsByPrefix ? Self.literalPrefix(of: policy.pattern) : [],
             subjects: subjects(of: policy))
+        // A rank that compares as smaller wins, so the entry goes after the last policy that wins over it.
         let predecessorIndex = entries.lastIndex { $0.rank <= entry.rank }
-        entries.insert(entry, at: predecessorIndex.map { $0 + 1 } ?? 0)
+        let insertionIndex = predecessorIndex.map { $0 + 1 } ?? 0
+        entries.insert(entry, at: insertionIndex)
         guard case .failure(let error) = entry.pattern else { return nil }
         return error
     }
@@ -69,6 +76,7 @@ package struct PolicyRanking<Value> {
     private func subjects(of policy: PolicyInfo) -> [PolicySubject] {
         PolicySubject.allCases.filter { subject in
             guard policy.targets(subject.queueType) else { return false }
+            // Only queue types can lack a setting, so an exchange needs no further check.
             guard let type = subject.queueType else { return true }
             return policy.settings(lackedBy: type, in: table).isEmpty
         }
@@ -77,8 +85,10 @@ package struct PolicyRanking<Value> {
     /// Removes the policy with this name, if there is one.
     package mutating func remove(_ name: String) { entries.removeAll { $0.rank.name.exact == name.exact } }
 
-    /// The policy for an object, and any higher-ranked policies whose patterns could not be evaluated. RabbitMQ skips
-    /// those too.
+    /// Finds the highest-ranked policy that applies to the object with this name and kind. The steps that pattern
+    /// matching takes are charged to `budget`.
+    /// - Returns: The `winner`, which is nil if no policy matches. `undecided` lists the policies that were skipped on
+    ///   the way, because their patterns are invalid or took too many steps. RabbitMQ skips such policies too.
     package func choose(
         for name: String, _ subject: PolicySubject, budget: inout Pattern.Budget
     ) -> (winner: Value?, undecided: [(policy: Value, cause: any Error)]) {
@@ -94,7 +104,8 @@ package struct PolicyRanking<Value> {
     }
 
     /// The literal characters after the pattern's leading `^`, with which every matching name must start. The last one
-    /// is left out, because a quantifier may follow it.
+    /// is left out, because a quantifier may follow it. The result is empty if the pattern contains `|`, because an
+    /// alternative may start differently.
     private static func literalPrefix(of pattern: String) -> [UInt8] {
         guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
         func isLiteral(_ character: Character) -> Bool {

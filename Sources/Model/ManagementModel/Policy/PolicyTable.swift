@@ -11,6 +11,7 @@ package enum PolicyTable: Sendable {
     /// The table that a broker follows.
     package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
 
+    /// Whether queues of this type do not support a policy setting. An unknown setting counts as supported.
     package func type(_ type: QueueType, lacks setting: String) -> Bool {
         guard let supportingTypes = types(with: setting) else { return false }
         return !supportingTypes.contains(type)
@@ -39,7 +40,8 @@ package enum PolicySubject: CaseIterable, Sendable {
 
     /// Returns nil for a queue type that a plugin provides. A queue without a type counts as classic.
     package init?(queueType: QueueType?) {
-        guard let subject = Self.allCases.first(where: { $0.queueType == queueType ?? .classic }) else { return nil }
+        let type: QueueType = queueType ?? .classic
+        guard let subject = Self.allCases.first(where: { $0.queueType == type }) else { return nil }
         self = subject
     }
 
@@ -57,6 +59,7 @@ extension PolicyInfo {
     /// Whether `apply-to` includes queues of a type. Pass nil to ask about exchanges.
     package func targets(_ queueType: QueueType?) -> Bool {
         guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
+        // The values for a single type are "classic_queues", "quorum_queues" and "streams".
         return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
     }
 

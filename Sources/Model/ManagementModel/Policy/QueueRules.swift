@@ -21,9 +21,9 @@ package struct QueueRules: Hashable, Sendable {
     private let type: QueueType?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
-    /// Whether to look up limits and dead-lettering settings at all. False for a stream, because its limits control
-    /// retention and remove whole segments, not messages. Also false for the many queues without any settings, to save
-    /// time.
+    /// Whether the queue can have limits or dead-lettering settings. If not, they are reported as nil without a lookup.
+    /// It is false for a stream, whose limits remove whole segments instead of messages. It is also false for the many
+    /// queues without any settings, which saves time.
     private let hasQueueSettings: Bool
 
     /// The rules of a queue, with the settings of its policies as the broker reports them.
@@ -41,6 +41,9 @@ package struct QueueRules: Hashable, Sendable {
     }
 
     /// Where the effective value of a setting comes from; nil if the queue does not have the setting.
+    ///
+    /// If both an argument and a policy have the setting, the argument normally wins. For a limit, the smaller value
+    /// wins, and a negative value means no limit.
     package func source(of setting: String) -> Source? {
         guard let policyValue = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
         guard let argumentValue = arguments["x-" + setting] else { return .policy }
@@ -49,14 +52,14 @@ package struct QueueRules: Hashable, Sendable {
         guard Self.limits.contains(setting), let policyLimit = policyValue.integerValue, policyLimit >= 0 else {
             return .argument
         }
-        // A negative number means no limit.
-        guard let argumentLimit = argumentValue.integerValue else { return .policy }
-        return (0...policyLimit).contains(argumentLimit) ? .argument : .policy
+        guard let argumentLimit = argumentValue.integerValue, argumentLimit >= 0 else { return .policy }
+        return argumentLimit <= policyLimit ? .argument : .policy
     }
 
     /// The effective value of a setting.
     package subscript(setting: String) -> JSONValue? {
-        source(of: setting).flatMap { $0 == .policy ? policy[setting] : arguments["x-" + setting] }
+        guard let origin = source(of: setting) else { return nil }
+        return origin == .policy ? policy[setting] : arguments["x-" + setting]
     }
 
     /// The maximum number of ready messages.
@@ -74,14 +77,15 @@ package struct QueueRules: Hashable, Sendable {
     /// The routing key of dead letters; nil if they keep their own.
     package var deadLetterKey: String? { text("dead-letter-routing-key") }
 
-    /// How often a message may be delivered; nil for no limit. If `broker` is nil, RabbitMQ 4's default limit is not
-    /// applied.
+    /// How often a message may be delivered; nil for no limit. A quorum queue that sets no limit gets the default one,
+    /// but only if `broker` is known to be RabbitMQ 4 or later.
     package func deliveryLimit(on broker: EndpointCapabilities?) -> Int? {
-        guard self["delivery-limit"] == nil else { return limit("delivery-limit") }
-        return type == .quorum && broker?.isRabbitMQ4 == true ? Self.defaultDeliveryLimit : nil
+        if self["delivery-limit"] != nil { return limit("delivery-limit") }
+        let hasDefaultLimit = type == .quorum && broker?.isRabbitMQ4 == true
+        return hasDefaultLimit ? Self.defaultDeliveryLimit : nil
     }
 
-    /// Whether the queue can be full.
+    /// Whether the queue has a limit on the number or the total size of its messages.
     package var limitsLength: Bool { maxLength != nil || maxBytes != nil }
     /// Whether the full queue rejects new messages. A quorum queue treats `reject-publish-dlx` as `drop-head`.
     package var refusesWhenFull: Bool {
@@ -103,5 +107,6 @@ package struct QueueRules: Hashable, Sendable {
         return value
     }
 
+    /// The value of a text setting; nil if it is missing, or if the queue is a stream.
     private func text(_ setting: String) -> String? { hasQueueSettings ? self[setting]?.stringValue : nil }
 }

@@ -43,7 +43,7 @@ package struct BindingInfo: Hashable, Sendable, Codable {
         destinationType == .queue ? .toQueue(destinationID) : .toExchange(destinationID)
     }
 
-    /// Whether all names have the same bytes; see ``ExactName``.
+    /// Compares all fields. The names and the routing key are compared by their bytes; see ``ExactName``.
     package static func == (left: BindingInfo, right: BindingInfo) -> Bool {
         left.names == right.names && left.destinationType == right.destinationType && left.arguments == right.arguments
             && left.propertiesKey == right.propertiesKey

@@ -75,7 +75,8 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
         idleSince = container.text(.idleSince)
         messageStats = container.lenient(.messageStats)
         connectionDetails = container.lenient(.connectionDetails)
-        // A shovel or a federation link inside the broker has no address, and the user "none".
+        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
+        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
         user = connectionDetails?.peerHost == nil ? container.word(.user) : container.text(.user)
         consumerDetails = container.lenient(.consumerDetails)
     }

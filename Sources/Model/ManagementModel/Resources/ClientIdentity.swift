@@ -14,7 +14,8 @@ package struct ClientIdentity: Hashable, Sendable {
         host = connection.peerHost
     }
 
-    /// Identifies the client of a channel. Returns nil if the broker does not know the channel's connection yet.
+    /// Identifies the client of a channel by finding its connection in `connections`. If the connection is not listed,
+    /// the channel's own details are used. Returns nil if the broker does not know the channel's connection yet.
     package init?(_ channel: ChannelDetails?, among connections: [ConnectionInfo]) {
         guard let channel, let connection = channel.connectionName ?? channel.name else { return nil }
         if let listedConnection = connections.first(where: { $0.name == connection }) {
@@ -24,6 +25,7 @@ package struct ClientIdentity: Hashable, Sendable {
         }
     }
 
+    /// Identifies a client whose connection is not listed, by the user and host of its channel. It gets no name.
     private init(_ connection: String, of channel: ChannelDetails) {
         self.connection = connection
         name = nil
@@ -33,6 +35,9 @@ package struct ClientIdentity: Hashable, Sendable {
 
     /// The identity for display: "billing (user app on 10.0.0.5, connection 10.0.0.5:41234 -> 10.0.0.1:5672)".
     package var words: String {
-        "\(name ?? "unnamed client") (user \(user ?? "unknown") on \(host ?? "an unknown host"), connection \(connection))"
+        let clientName = name ?? "unnamed client"
+        let userName = user ?? "unknown"
+        let hostName = host ?? "an unknown host"
+        return "\(clientName) (user \(userName) on \(hostName), connection \(connection))"
     }
 }

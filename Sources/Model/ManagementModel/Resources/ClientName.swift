@@ -8,8 +8,9 @@ package struct ClientName: Hashable, Sendable {
     /// Creates a name. An empty text counts as missing, and so does "undefined", which RabbitMQ reports for a client
     /// whose `connection_name` has no value.
     package init(given: String? = nil, product: String? = nil) {
-        self.given = given == "" || given == "undefined" ? nil : given
-        self.product = product?.isEmpty == false ? product : nil
+        let isUnnamed = given == "" || given == "undefined"
+        self.given = isUnnamed ? nil : given
+        self.product = product == "" ? nil : product
     }
 
     /// Reads the properties of a connection. An MQTT client has a `client_id` instead of a `connection_name`.
@@ -39,9 +40,12 @@ private func hostAndPort(_ host: String?, _ port: Int?) -> String? {
 }
 
 extension ChannelInfo {
+    /// The name of the channel's connection. If the broker does not report it, it is taken from the channel's own name,
+    /// which is "CONNECTION (NUMBER)".
     package var connectionName: String? {
-        // A channel's name is "CONNECTION (NUMBER)".
-        connectionDetails?.connectionName ?? connectionDetails?.name
-            ?? name.lastIndex(of: "(").map { String(name[..<$0].dropLast()) }
+        if let reportedName = connectionDetails?.connectionName ?? connectionDetails?.name { return reportedName }
+        guard let openingParenthesis = name.lastIndex(of: "(") else { return nil }
+        let nameAndSpace = name[..<openingParenthesis]
+        return String(nameAndSpace.dropLast())
     }
 }

@@ -92,7 +92,8 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
         peerCertIssuer = container.text(.peerCertIssuer)
         peerCertValidity = container.text(.peerCertValidity)
         peerHost = container.word(.peerHost)
-        // A shovel or a federation link inside the broker has no address, and the user "none".
+        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
+        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
         user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
         channels = container.count(.channels)

@@ -8,7 +8,7 @@ package struct ConsumerInfo: Hashable, Sendable, Codable {
     package var prefetchCount: Int?
     /// Whether it acknowledges.
     package var ackRequired: Bool?
-    /// Whether it is the only one allowed on the queue.
+    /// Whether it is the only consumer allowed on the queue.
     package var exclusive: Bool?
     /// False while another consumer is the single active consumer.
     package var active: Bool?
@@ -114,7 +114,8 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
         connectionName = container.text(.connectionName)
         node = container.word(.node)
         peerHost = container.word(.peerHost)
-        // A shovel or a federation link inside the broker has no address, and the user "none".
+        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
+        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
         user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
     }

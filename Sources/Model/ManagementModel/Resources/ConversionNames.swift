@@ -7,8 +7,8 @@ package struct ConversionNames: Hashable, Sendable {
 
     /// Creates the names from the ID of the queue itself, or of its temporary queue.
     package init(_ id: QueueID) {
-        queue = QueueID(
-            vhost: id.vhost, name: Self.isTemporary(id) ? String(id.name.trimmingPrefix(Self.prefix)) : id.name)
+        let originalName = Self.isTemporary(id) ? String(id.name.trimmingPrefix(Self.prefix)) : id.name
+        queue = QueueID(vhost: id.vhost, name: originalName)
     }
 
     /// Whether a queue is the ``temporary`` one of a conversion.
@@ -23,14 +23,15 @@ package struct ConversionNames: Hashable, Sendable {
 }
 
 extension QueueInfo {
-    /// Why no quorum queue can take the place of this queue; nil if the queue itself shows no reason.
+    /// Why this queue cannot be converted to a quorum queue; nil if its own properties allow it. Its bindings are
+    /// checked separately.
     package var obstacleToConversion: String? {
-        if self.type ?? .classic != .classic { return "it is not a classic queue" }
+        if (self.type ?? .classic) != .classic { return "it is not a classic queue" }
         if self.exclusive == true { return "a quorum queue cannot be exclusive" }
         if self.autoDelete == true { return "a quorum queue cannot be auto-delete" }
         if self.name.hasPrefix("amq.") { return "only the broker can declare a name that begins with amq." }
-        let isOfPlugin = self.isProtected == true || mqttClient != nil
-        return isOfPlugin ? "a plugin of the broker declares it" : nil
+        let belongsToPlugin = self.isProtected == true || mqttClient != nil
+        return belongsToPlugin ? "a plugin of the broker declares it" : nil
     }
 }
 
@@ -42,9 +43,8 @@ extension BindingInfo {
             return "it is fed by \(source), an exchange of type \(type), where new bindings may change the routing"
         }
         // RabbitMQ 4.3.6 lists a void value as "undefined", and invalid UTF-8 as "Not UTF-8, base64 is: …".
-        let hasBinaryValue = (arguments.values + [.string(routingKey)]).contains {
-            $0.stringValue?.hasPrefix("Not UTF-8, base64 is:") == true
-        }
+        let texts = arguments.values.compactMap(\.stringValue) + [routingKey]
+        let hasBinaryValue = texts.contains { $0.hasPrefix("Not UTF-8, base64 is:") }
         let hasVoidValue = arguments.values.contains { $0 == "undefined" || $0 == .null }
         return hasBinaryValue || hasVoidValue
             ? "its binding to \(source) has a void or binary value, which the management API cannot copy" : nil

@@ -33,16 +33,16 @@ package struct FederationLink: Hashable, Sendable, Codable {
         case channel = "local_channel"
     }
 
-    /// Reads the link leniently. RabbitMQ names the fields after the type (`queue`, `upstream_queue`); LavinMQ writes
-    /// `resource`.
+    /// Reads a link in either broker's format. LavinMQ puts the name of the federated object in the field `resource`.
+    /// RabbitMQ names the fields after the link's type, such as `queue` and `upstream_queue`.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
-        let byType = try decoder.container(keyedBy: FieldName.self)
+        let otherFields = try decoder.container(keyedBy: FieldName.self)
         vhost = try container.decode(String.self, forKey: .vhost)
         upstream = try container.decode(String.self, forKey: .upstream)
         type = try container.decode(String.self, forKey: .type)
-        resource = try container.text(.resource) ?? byType.decode(String.self, forKey: FieldName(type))
-        upstreamResource = container.text(.upstreamResource) ?? byType.text(FieldName("upstream_" + type))
+        resource = try container.text(.resource) ?? otherFields.decode(String.self, forKey: FieldName(type))
+        upstreamResource = container.text(.upstreamResource) ?? otherFields.text(FieldName("upstream_" + type))
         uri = container.text(.uri)?.hidingPasswords
         status = container.text(.status)
         error = container.text(.error)?.hidingPasswords

@@ -33,6 +33,7 @@ package struct MessageStats: Hashable, Sendable {
 }
 
 extension MessageStats: Codable {
+    /// Each counter's name in the HTTP API, with the property that stores it.
     private static var fields: [(String, WritableKeyPath<MessageStats, Measured?>)] {
         [
             ("publish", \.publish), ("confirm", \.confirm), ("deliver", \.deliver),
@@ -50,7 +51,7 @@ extension MessageStats: Codable {
         }
     }
 
-    /// Adds the counters of another part of the broker.
+    /// The sum of these counters and `other`'s, for example to add up the nodes of a cluster.
     package func adding(_ other: MessageStats) -> MessageStats {
         var sum = self
         for (_, path) in Self.fields {

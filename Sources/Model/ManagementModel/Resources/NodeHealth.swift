@@ -68,5 +68,8 @@ package struct MemoryBreakdown: Hashable, Sendable, Decodable {
 
 extension JSONValue {
     /// The value as a number of bytes; nil if it is negative, or so large that a sum could overflow.
-    fileprivate var size: Int? { integerValue.flatMap { (0...QueueCounts.maxCount).contains($0) ? $0 : nil } }
+    fileprivate var size: Int? {
+        guard let bytes = integerValue, (0...QueueCounts.maxCount).contains(bytes) else { return nil }
+        return bytes
+    }
 }

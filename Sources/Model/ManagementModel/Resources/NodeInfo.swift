@@ -30,7 +30,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var socketsTotal: Int?
     /// Its process ID in the operating system.
     package var processID: String?
-    /// Processes (Erlang) waiting to run.
+    /// The number of Erlang processes that are waiting to run.
     package var runQueue: Int?
     /// Logical processors.
     package var processors: Int?
@@ -70,7 +70,10 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         case version = "rabbitmq_version"
     }
 
+    /// An item of `applications`: an Erlang application that runs on the node.
     private struct Application: Decodable { let name, version: String }
+
+    /// An item of `cluster_links`: the node's connection to the peer with this name.
     private struct Link: Decodable {
         struct Statistics: Decodable {
             let received: RateDetails?
@@ -112,18 +115,21 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         version = container.text(.version)
         let otherFields = try decoder.container(keyedBy: FieldName.self)
         let links: [Link]? = otherFields.lenient(FieldName("cluster_links"))
-        peerTraffic = links.map { links in
-            var hasTrafficByPeer: [String: Bool] = [:]
-            for link in links {
-                guard let received = link.stats.received else { continue }
-                hasTrafficByPeer[link.name] = (received.rate ?? 0) > 0
-            }
-            return hasTrafficByPeer
-        }
+        if let links { peerTraffic = Self.hasTrafficByPeer(links) }
         // RabbitMQ 3 reports its version only in the list of Erlang applications.
         guard version == nil else { return }
         let applications: [Application]? = otherFields.lenient(FieldName("applications"))
         version = applications?.first { $0.name == "rabbit" }?.version
+    }
+
+    /// For each peer, whether data is arriving from it. A peer whose link has no statistics is left out.
+    private static func hasTrafficByPeer(_ links: [Link]) -> [String: Bool] {
+        var hasTraffic: [String: Bool] = [:]
+        for link in links {
+            guard let received = link.stats.received else { continue }
+            hasTraffic[link.name] = (received.rate ?? 0) > 0
+        }
+        return hasTraffic
     }
 }
 

@@ -6,7 +6,7 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case minority
     /// It is starting, and has not caught up yet.
     case starting
-    /// It is frozen until `resume`.
+    /// Fault injection has frozen it, until it is resumed (``NodeFault/resume``).
     case paused
     /// It is dead, and is known to have crashed.
     case crashed

@@ -65,6 +65,7 @@ package struct Overview: Hashable, Sendable, Codable {
         case listeners
     }
 
+    /// The part of `churn_rates` that Warren uses. That object counts how often things are created and closed.
     private struct Churn: Hashable, Sendable, Codable {
         let connectionsCreated: Measured?
 

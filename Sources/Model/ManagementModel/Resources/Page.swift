@@ -27,25 +27,34 @@ package struct Page<Item> {
         self.filteredCount = filteredCount
         self.totalCount = totalCount
         itemCount = items.count
-        pageCount = pageSize > 0 && filteredCount > 0 ? (filteredCount - 1) / pageSize + 1 : 1
+        if pageSize > 0, filteredCount > 0 {
+            // Round up, because the last page may be partly filled.
+            pageCount = (filteredCount - 1) / pageSize + 1
+        } else {
+            pageCount = 1
+        }
     }
 
-    /// Cuts one page out of a complete list; a page past the end is empty.
+    /// Cuts one page out of a list that is already filtered; a page past the end is empty. `totalCount` is the number
+    /// of items before filtering.
     package init(slicing filtered: [Item], page: Int, pageSize: Int, totalCount: Int) {
+        let pageRange = Self.range(of: page, pageSize: pageSize, among: filtered.count)
         self.init(
-            items: Array(filtered[Self.range(of: page, pageSize: pageSize, among: filtered.count)]), page: max(1, page),
-            pageSize: max(1, pageSize), filteredCount: filtered.count, totalCount: totalCount)
+            items: Array(filtered[pageRange]), page: max(1, page), pageSize: max(1, pageSize),
+            filteredCount: filtered.count, totalCount: totalCount)
     }
 
     /// Where a page lies in a list of `count` items; an empty range for a page past the end.
     package static func range(of page: Int, pageSize: Int, among count: Int) -> Range<Int> {
         let size = max(1, pageSize)
-        let (start, overflow) = (max(1, page) - 1).multipliedReportingOverflow(by: size)
+        let pagesBefore = max(1, page) - 1
+        let (start, overflow) = pagesBefore.multipliedReportingOverflow(by: size)
         guard !overflow, start < count else { return count..<count }
-        return start..<start + min(size, count - start)
+        let itemsOnPage = min(size, count - start)
+        return start..<(start + itemsOnPage)
     }
 
-    /// This page with its items replaced. If there are fewer new items, the totals are reduced by the difference.
+    /// This page with its items replaced. If the number of items changes, the totals change by the same amount.
     package func replacingItems<Other>(by others: [Other]) -> Page<Other> {
         let removedCount = items.count - others.count
         return Page<Other>(
@@ -84,14 +93,17 @@ extension Page: Decodable where Item: Decodable {
             return
         }
         let items = try container.decode([Item].self, forKey: .items)
-        func count(_ key: PageKeys, least: Int) -> Int? {
-            container.count(key).map { min(max($0, least), maxDecodedCount) }
+        func clampedCount(_ key: PageKeys, atLeast minimum: Int) -> Int? {
+            container.count(key).map { min(max($0, minimum), maxDecodedCount) }
         }
-        let matchingCount = count(.filteredCount, least: 0) ?? items.count
+        let matchingCount = clampedCount(.filteredCount, atLeast: 0) ?? items.count
         self.init(
-            items: items, page: count(.page, least: 1) ?? 1, pageSize: count(.pageSize, least: 1) ?? items.count,
-            filteredCount: matchingCount, totalCount: count(.totalCount, least: 0) ?? matchingCount)
-        if let reportedPageCount = count(.pageCount, least: 1) { pageCount = reportedPageCount }
+            items: items,
+            page: clampedCount(.page, atLeast: 1) ?? 1,
+            pageSize: clampedCount(.pageSize, atLeast: 1) ?? items.count,
+            filteredCount: matchingCount,
+            totalCount: clampedCount(.totalCount, atLeast: 0) ?? matchingCount)
+        if let reportedPageCount = clampedCount(.pageCount, atLeast: 1) { pageCount = reportedPageCount }
     }
 }
 

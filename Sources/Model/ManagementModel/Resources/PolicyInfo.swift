@@ -51,9 +51,10 @@ package struct PolicyInfo: Hashable, Sendable, Codable {
 extension PolicyInfo {
     /// The pattern that matches this name and no other.
     package static func pattern(only name: String) -> String {
+        let specialCharacters = #"\^$.|?*+()[]{}"#.unicodeScalars
         var pattern = String.UnicodeScalarView()
         for scalar in name.unicodeScalars {
-            if #"\^$.|?*+()[]{}"#.unicodeScalars.contains(scalar) { pattern.append("\\") }
+            if specialCharacters.contains(scalar) { pattern.append("\\") }
             pattern.append(scalar)
         }
         return "^\(String(pattern))$"

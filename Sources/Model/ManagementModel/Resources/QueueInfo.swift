@@ -209,7 +209,9 @@
         consumerUtilisation = consumers == 0 ? nil : container.lenient(.consumerUtilisation)
         messageStats = container.lenient(.messageStats)
         idleSince = container.text(.idleSince)
-        deliveryLimit = container.count(.deliveryLimit) ?? (container.text(.deliveryLimit) == "unlimited" ? -1 : nil)
+        deliveryLimit = container.count(.deliveryLimit)
+        // A negative number means no limit, as in the queue's arguments.
+        if deliveryLimit == nil, container.text(.deliveryLimit) == "unlimited" { deliveryLimit = -1 }
         delayedRetry = container.text(.delayedRetry)
         messagesDelayed = container.count(.messagesDelayed)
         nextDelayedAt = container.count(.nextDelayedAt)
@@ -229,5 +231,8 @@
 
 extension QueueInfo {
     /// Whether its state lets it serve clients. A queue without a state counts as serving.
-    package var isServing: Bool { self.state.map(["running", "idle", "flow", "syncing", "live"].contains) ?? true }
+    package var isServing: Bool {
+        guard let state = self.state else { return true }
+        return ["running", "idle", "flow", "syncing", "live"].contains(state)
+    }
 }

@@ -31,7 +31,7 @@ package struct QueueOutline: Hashable, Sendable, Codable {
 
     package func encode(to encoder: any Encoder) throws { try queue.encode(to: encoder) }
 
-    /// The queue with these fields, and no others.
+    /// A ``QueueInfo`` in which only the fields of this outline are set.
     package var queue: QueueInfo {
         var queue = QueueInfo(vhost: id.vhost, name: id.name)
         queue.type = type

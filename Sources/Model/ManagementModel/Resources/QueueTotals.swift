@@ -33,7 +33,7 @@ extension QueueTotals: Codable {
         messagesUnacknowledged = container.measured("messages_unacknowledged")
     }
 
-    /// Writes what is provided.
+    /// Writes the totals that are known, and omits the others.
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: FieldName.self)
         try container.encode(messages, "messages")

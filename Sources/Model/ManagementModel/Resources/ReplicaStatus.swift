@@ -38,7 +38,7 @@ package struct ReplicaStatus: Hashable, Sendable, Codable {
         case snapshotIndex = "Snapshot Index"
     }
 
-    /// - Throws: Unless the JSON is an object with the node.
+    /// Reads the status leniently; only the node's name is required.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         node = try container.decode(String.self, forKey: .node)

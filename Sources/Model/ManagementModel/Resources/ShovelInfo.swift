@@ -47,10 +47,11 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
             ]
         }
 
-        /// Sets the fields that are still unknown. `value` looks up a field by its full name, such as `src_uri`.
-        fileprivate mutating func fillMissingFields(_ prefix: String, _ value: (String) -> JSONValue?) {
+        /// Sets the fields that are still unknown, with any passwords masked. `prefix` is "src" or "dest", and `lookUp`
+        /// returns the value of a field by its full name, such as `src_uri`.
+        fileprivate mutating func fillMissingFields(_ prefix: String, _ lookUp: (String) -> JSONValue?) {
             for (name, path) in Self.fields where self[keyPath: path] == nil {
-                switch value("\(prefix)_\(name)")?.hidingPasswords {
+                switch lookUp("\(prefix)_\(name)")?.hidingPasswords {
                 // RabbitMQ 4.3.6 reports empty URIs for a local shovel. Leave the URI unset, so that it is taken from
                 // the parameter, which also names the vhost.
                 case .string("")? where name == "uri": break
@@ -82,14 +83,16 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         }
         for parameter in parameters {
             guard let vhost = parameter.vhost else { continue }
+            let id = ObjectID(vhost: vhost, name: parameter.name)
             let shovelWithoutState = ShovelInfo(vhost: vhost, name: parameter.name)
-            dynamicShovels[ObjectID(vhost: vhost, name: parameter.name), default: shovelWithoutState].applyDefinition(
-                parameter.value)
+            dynamicShovels[id, default: shovelWithoutState].applyDefinition(parameter.value)
         }
         let staticShovels = reports.filter { $0.vhost == nil }
         return staticShovels + dynamicShovels.sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// Stores the value of the shovel's runtime parameter, without passwords, and takes from it the details of the
+    /// source and the destination that the status report lacked.
     private mutating func applyDefinition(_ value: JSONValue) {
         guard case .object(let fields) = value.hidingPasswords else { return }
         definition = fields

@@ -27,7 +27,8 @@ package struct StreamInfo: Hashable, Sendable, Codable {
         case publishers = "stream_publishers"
     }
 
-    /// Reads a queue of any type leniently.
+    /// Reads an item of `/api/queues` leniently. Such an item lists no stream clients, so ``readers`` and
+    /// ``publishers`` stay nil.
     package init(from decoder: any Decoder) throws {
         queue = try QueueInfo(from: decoder)
         segments = try decoder.container(keyedBy: CodingKeys.self).count(.segments)
@@ -66,7 +67,7 @@ package struct StreamReader: Hashable, Sendable, Codable {
         case lag = "offset_lag"
     }
 
-    /// - Throws: Unless the JSON is an object with the stream.
+    /// Reads the consumer leniently; only `queue`, which names its stream, is required.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         queue = try container.decode(ObjectID.self, forKey: .queue)
@@ -99,7 +100,7 @@ package struct StreamPublisher: Hashable, Sendable, Codable {
         case connection = "connection_details"
     }
 
-    /// - Throws: Unless the JSON is an object with the stream.
+    /// Reads the publisher leniently; only `queue`, which names its stream, is required.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         queue = try container.decode(ObjectID.self, forKey: .queue)

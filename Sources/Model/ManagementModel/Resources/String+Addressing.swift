@@ -15,7 +15,7 @@ extension String {
     /// them.
     package var amqpProblem: String? {
         if isEmpty { return "in AMQP, an empty name refers to the last declared queue" }
-        return utf8.contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
-            ? "RabbitMQ drops line breaks from a name, and would use another object" : nil
+        let hasLineBreak = utf8.contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+        return hasLineBreak ? "RabbitMQ drops line breaks from a name, and would use another object" : nil
     }
 }

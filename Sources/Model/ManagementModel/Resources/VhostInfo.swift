@@ -32,7 +32,7 @@ package struct VhostInfo: Hashable, Sendable, Codable {
         case messageStats = "message_stats"
     }
 
-    /// - Throws: Unless the JSON is an object with the name.
+    /// Reads the vhost leniently; only the name is required.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)

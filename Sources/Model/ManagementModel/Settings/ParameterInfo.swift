@@ -52,11 +52,14 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
         return [try operatorPolicy(from: fields, in: vhost)]
     }
 
+    /// Converts the fields of a `vhost-limits` parameter to one setting for each limit, sorted by name.
     private func vhostLimits(from fields: [String: JSONValue], in vhost: String) throws(EndpointError) -> [Setting] {
         guard name == "limits" else { throw refusal(in: vhost, "the limits of a vhost are the parameter 'limits'") }
-        return try fields.sorted { $0.key < $1.key }.map { name, value throws(EndpointError) in
-            guard let number = value.integerValue else { throw refusal(in: vhost, LimitInfo.noNumber(name, value)) }
-            return .vhostLimit(LimitInfo(owner: vhost, name: name, value: number))
+        return try fields.sorted { $0.key < $1.key }.map { limitName, limitValue throws(EndpointError) in
+            guard let number = limitValue.integerValue else {
+                throw refusal(in: vhost, LimitInfo.noNumber(limitName, limitValue))
+            }
+            return .vhostLimit(LimitInfo(owner: vhost, name: limitName, value: number))
         }
     }
 
@@ -106,7 +109,8 @@ package struct LimitInfo: Hashable, Sendable, Codable {
 }
 
 extension [LimitInfo] {
-    /// The limits of each owner by name; the owners are sorted.
+    /// The limits grouped by the vhost or user that they apply to, sorted by that owner. Each dictionary maps the name
+    /// of a limit to its value.
     package var byOwner: [(owner: String, limits: [String: Int])] {
         var owners: [ExactName: [String: Int]] = [:]
         for limit in self { owners[limit.owner.exact, default: [:]][limit.name] = limit.value }

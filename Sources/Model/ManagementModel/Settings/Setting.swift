@@ -83,10 +83,11 @@ package enum Setting: Hashable, Sendable {
 extension [Setting] {
     /// The users. Each user's `limits` are filled in from the `userLimit` settings in the same list.
     package var users: [UserInfo] {
-        let limits = Dictionary(userLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { first, _ in first }
+        var limitsByUser: [ExactName: [String: Int]] = [:]
+        for (owner, limits) in userLimits.byOwner { limitsByUser[owner.exact] = limits }
         return compactMap { setting in
             guard case .user(var user) = setting else { return nil }
-            user.limits = limits[user.name.exact] ?? [:]
+            user.limits = limitsByUser[user.name.exact] ?? [:]
             return user
         }
     }
@@ -115,19 +116,19 @@ extension [Setting] {
 
     /// The limits of vhosts and the operator policies, in the form of parameters.
     package var parameters: [ParameterInfo] {
-        let limits = vhostLimits.byOwner.map { vhost, values in
+        let limitParameters = vhostLimits.byOwner.map { vhost, values in
             ParameterInfo(
                 vhost: vhost, component: ParameterInfo.limitsComponent, name: "limits",
                 value: .object(values.mapValues(JSONValue.integer)))
         }
-        return limits
-            + operatorPolicies.map { policy in
-                ParameterInfo(
-                    vhost: policy.vhost, component: ParameterInfo.operatorPolicyComponent, name: policy.name,
-                    value: [
-                        "pattern": .string(policy.pattern), "apply-to": .string(policy.appliesTo),
-                        "priority": .integer(policy.priority), "definition": .object(policy.definition),
-                    ])
-            }
+        let policyParameters = operatorPolicies.map { policy in
+            ParameterInfo(
+                vhost: policy.vhost, component: ParameterInfo.operatorPolicyComponent, name: policy.name,
+                value: [
+                    "pattern": .string(policy.pattern), "apply-to": .string(policy.appliesTo),
+                    "priority": .integer(policy.priority), "definition": .object(policy.definition),
+                ])
+        }
+        return limitParameters + policyParameters
     }
 }

@@ -9,10 +9,12 @@ extension String {
     /// next URI, because people do not always escape `@`, `/` or a space in it. When in doubt, this hides too much.
     package var hidingPasswords: String {
         let parts = split(separator: "://", omittingEmptySubsequences: false)
+        // Every part but the first follows a scheme such as `amqp://`, so it may begin with `user:password@`.
         let maskedParts = parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:))
         return maskedParts.joined(separator: "://").hidingSecretValues
     }
 
+    /// Masks the password in the text that follows a URI's `://`, so that `app:secret@host` becomes `app:***@host`.
     private static func hidingPasswords(behindScheme text: Substring) -> String {
         guard let atSign = text.lastIndex(of: "@"), let colon = text[..<atSign].firstIndex(of: ":") else {
             return String(text)
@@ -26,6 +28,7 @@ extension String {
         var maskedText = ""
         var rest = self[...]
         while let equalsSign = rest.firstIndex(of: "=") {
+            // The name is the word that ends at the equals sign, so read it backwards from there.
             let reversedName = rest[..<equalsSign].reversed().prefix {
                 $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-"
             }
@@ -33,6 +36,7 @@ extension String {
             rest = rest[equalsSign...].dropFirst()
             guard JSONValue.isSecret(String(reversedName.reversed())) else { continue }
             maskedText += Self.hiddenPassword
+            // Skip the secret value, which ends at the next `&`, double quote or space.
             rest = rest.drop { !"&\" ".contains($0) }
         }
         return maskedText + rest

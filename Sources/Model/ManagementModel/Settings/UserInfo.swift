@@ -30,7 +30,7 @@ package struct UserInfo: Hashable, Sendable, Codable {
         case hashingAlgorithm = "hashing_algorithm"
     }
 
-    /// - Throws: Unless the JSON is an object with the name.
+    /// - Throws: If the name is missing, or a field has the wrong type.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
@@ -47,12 +47,16 @@ package struct TagList: Decodable, Sendable {
     /// The tags, without blanks.
     package let tags: [String]
 
-    /// Reads either form.
+    /// Reads a list of strings, or one string with commas. Whitespace is removed, and empty tags are dropped.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
-        let text = try? container.decode(String.self)
-        let words = try text?.split(separator: ",").map(String.init) ?? container.decode([String].self)
-        tags = words.map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
+        let rawTags: [String]
+        if let commaSeparated = try? container.decode(String.self) {
+            rawTags = commaSeparated.split(separator: ",").map(String.init)
+        } else {
+            rawTags = try container.decode([String].self)
+        }
+        tags = rawTags.map { tag in tag.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
     }
 }
 
@@ -60,7 +64,8 @@ extension KeyedDecodingContainer {
     /// The object under `key`; empty where it is absent, `null` or `[]`, which is Erlang's empty list. Throws for other
     /// values.
     func object<Value: Decodable>(_ key: Key) throws -> [String: Value] {
-        if (try? nestedUnkeyedContainer(forKey: key))?.isAtEnd == true { return [:] }
+        let isEmptyList = (try? nestedUnkeyedContainer(forKey: key))?.isAtEnd == true
+        if isEmptyList { return [:] }
         return try decodeIfPresent([String: Value].self, forKey: key) ?? [:]
     }
 }

@@ -17,7 +17,8 @@ extension ChannelDetails {
 }
 
 extension ChannelInfo {
-    /// The client's title and the channel's number: "checkout (1)".
+    /// The client's title and the channel's number, as in "checkout (1)", or the channel's name if the client is
+    /// unknown.
     package var title: String { connectionDetails?.clientTitle.map { "\($0) (\(number ?? 0))" } ?? name }
 }
 

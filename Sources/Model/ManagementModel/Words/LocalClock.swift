@@ -29,7 +29,10 @@ package struct LocalClock: Hashable, Sendable {
 
     /// The month, the day and the time: "12-28 11:02:14".
     package func dayAndTime(_ seconds: Double, decimals: Int = 0) -> String {
-        let date = Date(timeIntervalSince1970: min(max(seconds, 0), 1e11) + offset / .seconds(1))
+        // Keep the date between 1970 and about the year 5000.
+        let maxSeconds = 1e11
+        let clampedSeconds = min(max(seconds, 0), maxSeconds)
+        let date = Date(timeIntervalSince1970: clampedSeconds + offset / .seconds(1))
         return date.formatted(.iso8601.month().day()) + " " + time(seconds, decimals: decimals)
     }
 }

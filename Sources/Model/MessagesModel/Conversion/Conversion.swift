@@ -45,18 +45,20 @@ package struct Conversion {
     /// there to the final queue.
     package enum Leg: Sendable { case out, back }
 
-    /// How long clients may take to stop. RabbitMQ reports a publisher for up to 10 s after its last message.
-    private static let patience: Duration = .seconds(15)
+    /// How long Warren waits for clients to stop, or for a queue to be reported as empty. RabbitMQ reports a publisher
+    /// for up to 10 s after its last message.
+    private static let maxWait: Duration = .seconds(15)
     /// How long a message may be on its way from an exchange to a queue that was just unbound.
     private static let settlingTime: Duration = .seconds(1)
     /// How many times a queue is emptied before Warren gives up deleting it.
-    private static let attempts = 3
+    private static let maxAttempts = 3
     /// How often a queue is checked while Warren waits for its consumers or messages to go.
     private static let pollInterval: Duration = .milliseconds(250)
     /// An estimate of the size of a message's properties, which no statistic reports.
     private static let propertyBytes = 64
 
     private let plan: ConversionPlan
+    /// The order that started the conversion. Each move of messages uses a modified copy of it.
     private let template: MoveOrder
     private let endpoint: Endpoint
     private let mover: any QueueLocking
@@ -98,6 +100,8 @@ package struct Conversion {
         return try outcome.get()
     }
 
+    /// Carries out the steps that are left. It throws only during the checks of a new conversion; any later error
+    /// becomes the outcome `unfinished`.
     private mutating func run() async throws(EndpointError) -> ConversionResult {
         var initialBacklog: Int?
         switch plan.stage {
@@ -114,6 +118,7 @@ package struct Conversion {
                 result.outcome = .rolledBack(rollbackReason)
                 try await restoreClassicQueue()
             }
+            // The way back is the same whether the queue is now a quorum queue or a classic one again.
             try await waitForConsumersToLeave(temporary)
             try await transfer(from: temporary, to: queue)
         } catch {
@@ -140,6 +145,7 @@ package struct Conversion {
     /// ignored.
     private mutating func countLateMessages(since initialBacklog: Int) async {
         guard let ready = try? await lock.count(queue.name).ready else { return }
+        // Whatever exceeds the initial backlog was published during the conversion.
         let finalBacklog = max(result.moved, ready)
         result.late = max(result.late, finalBacklog - initialBacklog)
     }
@@ -149,38 +155,42 @@ package struct Conversion {
     /// Throws if the `ready` messages would exceed the length limits of the new queue.
     private func requireRoom(for ready: Int) async throws(EndpointError) {
         guard let capacity = plan.capacity else { return }
-        var fits = ready <= (capacity.maxLength ?? .max)
-        if let limit = capacity.maxBytes,
-            let bytes = try await endpoint.listedQueue(queue, withStatistics: true).messageBytesReady
+        let exceedsLength = ready > (capacity.maxLength ?? .max)
+        var exceedsBytes = false
+        if let maxBytes = capacity.maxBytes,
+            let bodyBytes = try await endpoint.listedQueue(queue, withStatistics: true).messageBytesReady
         {
+            // Some queues count a message's properties towards the limit, as well as its body.
             let overheadBytes = ready * capacity.size(body: 0, properties: Self.propertyBytes)
-            if Double(bytes) + Double(overheadBytes) > Double(limit) { fits = false }
+            exceedsBytes = Double(bodyBytes) + Double(overheadBytes) > Double(maxBytes)
         }
-        if !fits {
+        if exceedsLength || exceedsBytes {
             throw .conversion(
                 "its \(ready.counting("message")) would not fit into the new queue; consume some, or raise its length limit"
             )
         }
     }
 
-    /// Checks that the messages can be published to the new queue, and through their original exchanges unless the user
-    /// has waived that.
+    /// Throws unless the messages can be published into the new queue. That always requires write permission for the
+    /// default exchange. Unless the user allows readdressing, each message must also return through its original
+    /// exchange, so those exchanges must be writable and must not deliver it to other queues.
     private func requireWayBack(hasMessages: Bool) async throws(EndpointError) {
-        let keepsExchanges = hasMessages && !template.allowsReaddressing
+        let mustKeepExchanges = hasMessages && !template.allowsReaddressing
         let advice =
             "so retries through a message's exchange would be lost; empty the queue first, or use --allow-readdressing"
-        if keepsExchanges, !plan.sharedExchanges.isEmpty {
+        if mustKeepExchanges, !plan.sharedExchanges.isEmpty {
             throw .conversion("\(Figures.some(plan.sharedExchanges)) may reach other queues too, \(advice)")
         }
-        let requiredPermissions = (keepsExchanges ? plan.permissions : []).union([.defaultExchange])
+        let requiredPermissions = (mustKeepExchanges ? plan.permissions : []).union([.defaultExchange])
         let missing = try await mover.missingPermissions(among: requiredPermissions, in: queue.vhost, at: endpoint)
         if missing.contains(.defaultExchange) { throw .conversion(WritePermission.defaultExchange.refusal) }
+        // Report one of the missing permissions. Taking the alphabetically first makes the choice repeatable.
         if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
 
-    /// Checks that the user may create the bindings that are needed to move the messages back from the temporary queue.
-    /// It does so by trying them, because only administrators may read permissions. Recreating an existing binding
-    /// changes nothing.
+    /// Checks that the user may create the bindings that the conversion needs. It does so by trying them, because only
+    /// administrators may read permissions. Recreating an existing binding changes nothing, and the temporary exchange
+    /// is deleted again whether or not it could be bound.
     private func requirePermissions() async throws(EndpointError) {
         for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
         try await declareExchange()
@@ -195,10 +205,11 @@ package struct Conversion {
 
     // MARK: Clients
 
-    /// Waits until the queue has no consumers, no unacknowledged messages and no incoming messages. Returns the number
-    /// of ready messages.
+    /// Waits until the queue has no consumers, no unacknowledged messages and no incoming messages, and reports
+    /// meanwhile what it is waiting for. Returns the number of ready messages.
+    /// - Throws: If the queue is still in use after ``maxWait``.
     private func waitUntilUnused() async throws(EndpointError) -> Int {
-        let deadline = ContinuousClock.now + Self.patience
+        let deadline = ContinuousClock.now + Self.maxWait
         var previousReady = try await lock.count(queue.name).ready
         while true {
             try await sleep(Self.settlingTime)
@@ -222,7 +233,7 @@ package struct Conversion {
     /// Waits until a queue has no consumers. The consumer of a killed run may linger for a moment, holding the messages
     /// at the head of the queue.
     private func waitForConsumersToLeave(_ id: QueueID) async throws(EndpointError) {
-        let deadline = ContinuousClock.now + Self.patience
+        let deadline = ContinuousClock.now + Self.maxWait
         while try await lock.count(id.name).consumers > 0 {
             guard .now < deadline else {
                 let clients = try await QueueClients.read(id, at: endpoint).summary
@@ -240,35 +251,39 @@ package struct Conversion {
         }
     }
 
-    /// Puts a quorum queue in the place of the classic one. Returns the reason if the conversion must be rolled back.
+    /// Puts a quorum queue in the place of the classic one, unless an earlier run or a client has already done so.
+    /// - Returns: Nil if the quorum queue exists now, or else the reason why the conversion must be rolled back.
     private mutating func replaceQueue() async throws(EndpointError) -> String? {
-        let existingQueue = try await findQueue(queue)
-        if let existingQueue {
-            let isOnWayBack = try await hasBegunWayBack()
-            if existingQueue.type == .quorum {
-                // The policy was added before an earlier run began to move the messages back. If it is missing now, the
-                // user cleared it on purpose, perhaps because the queue was full, so do not add it again.
-                if isOnWayBack { return nil }
-                // A client may have declared this queue and filled it. Check that its messages fit, because the
-                // policy's length limit would drop the excess.
-                try await requireRoom(for: try await lock.count(queue.name).ready)
-                try await addPolicy()
-                return nil
-            }
-            if isOnWayBack { return "an earlier run had begun to roll back" }
-            let isDurable = existingQueue.durable != false
-            let wasRedeclared = existingQueue.arguments != plan.record.arguments || isDurable != plan.record.durable
-            if wasRedeclared { return Self.redeclaredReason }
+        guard let existingQueue = try await findQueue(queue) else {
+            return try await emptyAndRedeclareQueue(isAlreadyDeleted: true)
         }
-        return try await emptyAndRedeclareQueue(isAlreadyDeleted: existingQueue == nil)
+        let isOnWayBack = try await hasBegunWayBack()
+        if existingQueue.type == .quorum {
+            // The policy was added before an earlier run began to move the messages back. If it is missing now, the
+            // user cleared it on purpose, perhaps because the queue was full, so do not add it again.
+            if isOnWayBack { return nil }
+            // A client may have declared this queue and filled it. Check that its messages fit, because the policy's
+            // length limit would drop the excess.
+            try await requireRoom(for: try await lock.count(queue.name).ready)
+            try await addPolicy()
+            return nil
+        }
+        // The queue is classic. Replace it only if it is still the one that the conversion was planned for.
+        if isOnWayBack { return "an earlier run had begun to roll back" }
+        let isDurable = existingQueue.durable != false
+        let wasRedeclared = existingQueue.arguments != plan.record.arguments || isDurable != plan.record.durable
+        if wasRedeclared { return Self.redeclaredReason }
+        return try await emptyAndRedeclareQueue(isAlreadyDeleted: false)
     }
 
-    /// Moves the classic queue's messages to the temporary queue, and declares the quorum queue. Returns the reason if
-    /// the conversion must be rolled back.
+    /// Moves the classic queue's messages to the temporary queue and deletes it, unless it `isAlreadyDeleted`. Then
+    /// declares the quorum queue.
+    /// - Returns: Nil if the quorum queue exists now, or else the reason why the conversion must be rolled back.
     private mutating func emptyAndRedeclareQueue(isAlreadyDeleted: Bool) async throws(EndpointError) -> String? {
         var isDeleted = isAlreadyDeleted
         do throws(EndpointError) {
             if isDeleted {
+                // In the other branch, the transfer adds the policy just before it deletes the queue.
                 try await addPolicy()
             } else {
                 try await waitForConsumersToLeave(queue)
@@ -306,6 +321,8 @@ package struct Conversion {
         if let policy = plan.record.policy, try await !policyExists(policy) { try await endpoint.setPolicy(policy) }
     }
 
+    /// Prepares a rollback: clears the policy that was added for the quorum queue, and declares the classic queue again
+    /// if it is missing.
     private func restoreClassicQueue() async throws(EndpointError) {
         if let policy = plan.record.policy, try await policyExists(policy) {
             try await endpoint.clearPolicy(vhost: policy.vhost, name: policy.name)
@@ -317,21 +334,22 @@ package struct Conversion {
 
     // MARK: Messages and bindings
 
-    /// Moves the messages and the bindings of one queue to the other, and deletes the empty one.
+    /// Moves the messages and the bindings from the classic queue to the temporary queue, or from the temporary queue
+    /// to the final one. Then deletes the empty source.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await connectExchange(to: target)
         // When leaving the temporary queue, move the bindings first, because the messages are routed through them.
         if source == temporary { try await moveBindings(from: source, to: target) }
         _ = try await move(from: source)
         // Messages may still arrive in the source. Move those too, and retry if they prevent its deletion.
-        for attempt in 1...Self.attempts {
+        for attempt in 1...Self.maxAttempts {
             try await moveBindings(from: source, to: target)
             result.late += try await move(from: source)
             do throws(EndpointError) {
                 return source == queue ? try await deleteClassicQueue() : try await deleteTemporaryQueue()
-            } catch .notBegun where attempt < Self.attempts {
+            } catch .notBegun where attempt < Self.maxAttempts {
                 continue
-            } catch .refused where attempt < Self.attempts {
+            } catch .refused where attempt < Self.maxAttempts {
                 continue
             }
         }
@@ -370,7 +388,8 @@ package struct Conversion {
         if !bindings.isEmpty { try await sleep(Self.settlingTime) }
     }
 
-    /// Moves the ready messages to the other queue, and returns their number.
+    /// Moves the ready messages of `source` into the temporary queue, or out of it if that is the source. Adds the
+    /// move's counts and warnings to ``result``, and returns the number of moved messages.
     /// - Throws: `notBegun` if any message was not moved.
     private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
@@ -387,6 +406,8 @@ package struct Conversion {
         return tally.moved
     }
 
+    /// The order for one half of the conversion. The ``template`` already has the temporary exchange as its target, so
+    /// only the way back needs another target.
     private func moveOrder(from source: QueueID, isWayBack: Bool) -> MoveOrder {
         var order = template
         order.from = source
@@ -409,18 +430,20 @@ package struct Conversion {
         try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
     }
 
-    /// Deletes the temporary queue and exchange once the queue is empty. A quorum queue does not support `if-empty`,
-    /// and only its statistics count unacknowledged messages, so this waits for statistics that are newer than the last
-    /// move. The exchange is deleted first, because the queue is what marks a conversion as unfinished.
+    /// Deletes the temporary queue and exchange once the queue is empty.
+    ///
+    /// A quorum queue does not support `if-empty`, and only its statistics count unacknowledged messages. So this first
+    /// waits for statistics that are newer than the last move.
     private func deleteTemporaryQueue() async throws(EndpointError) {
         try await sleep(try await endpoint.capabilities().statisticsInterval)
-        let deadline = ContinuousClock.now + Self.patience
+        let deadline = ContinuousClock.now + Self.maxWait
         while try await endpoint.listedQueue(temporary, withStatistics: false).messages != 0 {
             guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
             try await sleep(Self.pollInterval)
         }
         let (ready, consumers) = try await lock.count(temporary.name)
         guard ready == 0, consumers == 0 else { throw .conversion("\(temporary.name) is in use") }
+        // Delete the queue last, because its existence is what tells a later run that there is work left to do.
         try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
         try await endpoint.deleteQueue(vhost: temporary.vhost, name: temporary.name, ifEmpty: false, ifUnused: false)
     }

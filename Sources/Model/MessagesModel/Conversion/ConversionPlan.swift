@@ -18,7 +18,9 @@ package struct ConversionPlan: Sendable {
         /// The delivery limit that the quorum queue is declared with; nil if it has none, or gets it from its policy.
         var deliveryLimit: Int?
 
+        /// The settings with which a rollback declares the classic queue again.
         var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
+        /// The settings with which the quorum queue is declared.
         var quorum: QueueSettings {
             var settings = QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-"))
             if let deliveryLimit { settings.arguments["x-delivery-limit"] = .integer(deliveryLimit) }
@@ -36,6 +38,7 @@ package struct ConversionPlan: Sendable {
     /// What the user must do first, and what changes for clients.
     package private(set) var warnings: [String] = []
     private(set) var record = Record(durable: true, arguments: [:])
+    /// The settings with which the temporary queue is declared.
     private(set) var temporary = QueueSettings()
     /// The limits that the conversion will put on the messages in the queue; nil if it adds none.
     private(set) var capacity: QueueBehaviour.Capacity?
@@ -59,8 +62,8 @@ package struct ConversionPlan: Sendable {
     /// All sentences, the most important first.
     package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
 
-    /// Reads the broker's state and plans the conversion of each queue. The ID of a temporary queue selects the queue
-    /// that is being converted through it.
+    /// Reads the broker's state and plans the conversion of each queue. The ID of a conversion's temporary queue may be
+    /// given in place of the queue that is being converted.
     ///
     /// - Returns: For each queue its plan, or ``EndpointError/notBegun(_:reason:)`` if it cannot be converted.
     /// - Throws: If the broker cannot be read.
@@ -106,15 +109,16 @@ package struct ConversionPlan: Sendable {
                 + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
     }
 
+    /// Puts a warning first if clients still use a queue whose conversion has not begun.
     private mutating func warnOfClients(at endpoint: any Inspecting) async throws(EndpointError) {
         guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
         }
         warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
     }
+
     /// Plans the conversion of one queue, from the topology and the policies of its vhost.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.
-
     package init(
         _ names: ConversionNames, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
     ) throws(EndpointError) {
@@ -153,17 +157,22 @@ package struct ConversionPlan: Sendable {
         hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
         details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
         warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
-        if let policy = record.policy, !policies.contains(where: { !$0.isOperator && $0.id == policy.id }) {
-            details.append(
-                "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
-            if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
-                queue.effectivePolicyDefinition =
-                    PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
-                capacity = QueueBehaviour(queue, on: broker).capacity
-            }
+        // The rest concerns the new policy, and applies only if the conversion needs one that does not exist yet.
+        guard let policy = record.policy else { return }
+        let policyExists = policies.contains { !$0.isOperator && $0.id == policy.id }
+        guard !policyExists else { return }
+        details.append(
+            "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
+        // If the quorum queue exists, it may hold messages, which must fit the limits that the policy will give it.
+        if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
+            queue.effectivePolicyDefinition = PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
+            capacity = QueueBehaviour(queue, on: broker).capacity
         }
     }
 
+    /// Plans a conversion that has not begun: the new queue's policy, the route by which the messages return, the
+    /// temporary queue, and the text for the user.
+    /// - Throws: `notBegun` with the reason if the queue cannot be converted.
     private mutating func planNewConversion(
         of queue: QueueInfo, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
     ) throws(EndpointError) {
@@ -174,32 +183,35 @@ package struct ConversionPlan: Sendable {
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
         // A dead letter keeps its count of failed deliveries, so RabbitMQ 4's default delivery limit would drop it the
-        // first time it is requeued. Lift the limit for a dead-letter queue, preferably with a policy, because every
-        // client would have to declare an argument.
-        let liftsLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
+        // first time it is requeued. So lift the limit for a dead-letter queue. A policy is the better way to do that,
+        // because a queue argument would have to be added to every client's declaration.
+        let liftsDeliveryLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
         let maySetPolicy = broker.user?.has(.policymaker) != false
-        if liftsLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
-        let policySentence = try carryPolicy(
-            of: queue, policies, index, liftsLimit: liftsLimit && maySetPolicy, on: broker)
+        if liftsDeliveryLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
+        let policySentence = try planPolicy(
+            of: queue, policies, index, liftsDeliveryLimit: liftsDeliveryLimit && maySetPolicy, on: broker)
         let policiesAfterConversion = policies + [record.policy].compactMap { $0 }
         planWayBack(of: queue, in: topology)
         try planQueuesAndNotice(
             for: queue, policySentence, in: topology, PolicyIndex(policiesAfterConversion, on: broker), on: broker)
     }
 
-    /// Sets ``sharedExchanges`` and ``permissions``, which are needed to move the messages into the new queue.
+    /// Sets ``sharedExchanges`` and ``permissions``, which determine whether the messages can be republished into the
+    /// new queue through their original exchanges.
     private mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
         sharedExchanges = topology.sharedExchanges(feeding: queue.name)
         for binding in topology.paths(to: queue.name).values.joined() {
             guard let exchange = topology.exchange(binding.source), exchange.internal != true else { continue }
             // A message whose routing key is the queue's name can use the default exchange instead.
-            guard exchange.type == "fanout" || binding.routingKey.exact != queue.name.exact else { continue }
+            let canUseDefaultExchange = exchange.type != "fanout" && binding.routingKey.exact == queue.name.exact
+            guard !canUseDefaultExchange else { continue }
             permissions.insert(WritePermission(exchange: exchange.name))
         }
     }
 
     // MARK: Obstacles
 
+    /// Why the queue's name, one of its bindings or a policy prevents the conversion; nil if none does.
     private func obstacleToConversion(
         in topology: VhostTopology, _ policies: PolicyIndex, on broker: EndpointCapabilities
     )
@@ -220,7 +232,8 @@ package struct ConversionPlan: Sendable {
         return obstacleToTemporaryQueue(policies)
     }
 
-    /// Names the policy that would make the temporary queue drop or federate messages; nil if there is none.
+    /// Returns an error text if a policy would make the temporary queue drop or federate messages, or if Warren cannot
+    /// rule that out. Otherwise returns nil.
     private func obstacleToTemporaryQueue(_ policies: PolicyIndex) -> String? {
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
         temporary.type = .quorum
@@ -235,21 +248,24 @@ package struct ConversionPlan: Sendable {
             return "Warren cannot tell whether the policy \(unmatchable.policy.name) would apply: \(unmatchable.cause)"
         }
         guard !unsafeSettings.isEmpty else { return nil }
-        let operatorPolicyTitle = policies.matching(temporary.id, .quorumQueue, isOperator: true)
-            .flatMap {
-                $0.definition.keys.contains(where: unsafeSettings.keys.contains) ? "operator policy \($0.name)" : nil
-            }
-        return
-            "the \(operatorPolicyTitle ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(settingsText(unsafeSettings)), "
+        // Name the operator policy if it has one of the unsafe settings, and the regular policy otherwise.
+        var policyTitle = "policy \(policy ?? "")"
+        if let operatorPolicy = policies.matching(temporary.id, .quorumQueue, isOperator: true),
+            operatorPolicy.definition.keys.contains(where: { unsafeSettings[$0] != nil })
+        {
+            policyTitle = "operator policy \(operatorPolicy.name)"
+        }
+        return "the \(policyTitle) would give the temporary queue \(temporary.name) \(settingsText(unsafeSettings)), "
             + "which could drop or federate messages; exclude that queue from the policy's pattern"
     }
 
     // MARK: Settings
 
-    /// Sets ``Record/policy`` if the existing policies would give the quorum queue different settings. Returns a
-    /// sentence that explains which policy will apply.
-    private mutating func carryPolicy(
-        of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsLimit: Bool,
+    /// Sets ``Record/policy`` to a new policy if the existing ones would not give the quorum queue the settings of the
+    /// classic queue, or if its delivery limit must be lifted.
+    /// - Returns: A sentence that tells the user which policy will apply; nil if no other policy than before will.
+    private mutating func planPolicy(
+        of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsDeliveryLimit: Bool,
         on broker: EndpointCapabilities
     ) throws(EndpointError) -> String? {
         let classicPolicy = index.matching(queue.id, .classicQueue)
@@ -258,27 +274,23 @@ package struct ConversionPlan: Sendable {
         let lostOperatorPolicy = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
             $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
         }
-        var wantedSettings = settingsToKeep(
-            lostOperatorPolicy == nil ? Self.queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:],
-            of: queue, quorumPolicy: quorumPolicy, on: broker)
-        let keepsSettings = wantedSettings == Self.queueSettings(quorumPolicy)
-        if liftsLimit, wantedSettings["delivery-limit"] != -1 {
+        let oldSettings: [String: JSONValue] =
+            lostOperatorPolicy == nil ? Self.queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:]
+        var wantedSettings = settingsToKeep(oldSettings, of: queue, quorumPolicy: quorumPolicy, on: broker)
+        let matchesApartFromDeliveryLimit = wantedSettings == Self.queueSettings(quorumPolicy)
+        if liftsDeliveryLimit, wantedSettings["delivery-limit"] != -1 {
             wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
         }
         guard wantedSettings != Self.queueSettings(quorumPolicy) else {
-            return quorumPolicy.flatMap { $0 == classicPolicy ? nil : "The policy \($0.name) will apply to it." }
+            guard let quorumPolicy, quorumPolicy != classicPolicy else { return nil }
+            return "The policy \(quorumPolicy.name) will apply to it."
         }
-        let name = "quorum.\(queue.name)"
-        try Self.requirePolicyCanBeAdded(named: name, to: policies, on: broker)
-        // A policy cannot be empty, so add a setting that changes nothing.
-        if wantedSettings.isEmpty { wantedSettings["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
-        let highestPriority = max(classicPolicy?.priority ?? 0, quorumPolicy?.priority ?? 0)
-        record.policy = PolicyInfo(
-            vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
-            appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
-            priority: min(highestPriority, .max - 1) + 1, definition: wantedSettings)
+        let policy = try newPolicy(
+            for: queue, settings: wantedSettings,
+            abovePriority: max(classicPolicy?.priority ?? 0, quorumPolicy?.priority ?? 0), among: policies, on: broker)
+        record.policy = policy
         let reason =
-            if keepsSettings {
+            if matchesApartFromDeliveryLimit {
                 "A delivery limit would drop its dead letters"
             } else if let lostOperatorPolicy {
                 "The operator policy \(lostOperatorPolicy.name) does not apply to quorum queues"
@@ -287,7 +299,24 @@ package struct ConversionPlan: Sendable {
             } else {
                 "The policy \(quorumPolicy?.name ?? "") would change its settings"
             }
-        return "\(reason), so it gets a policy of its own, \(name): \(settingsText(wantedSettings))."
+        return "\(reason), so it gets a policy of its own, \(policy.name): \(settingsText(policy.definition))."
+    }
+
+    /// Creates a policy that applies only to this queue, and takes precedence over policies of `abovePriority`.
+    /// - Throws: `notBegun` if its name is taken, or the user may not set policies.
+    private func newPolicy(
+        for queue: QueueInfo, settings: [String: JSONValue], abovePriority: Int, among policies: [PolicyInfo],
+        on broker: EndpointCapabilities
+    ) throws(EndpointError) -> PolicyInfo {
+        let name = "quorum.\(queue.name)"
+        try Self.requirePolicyCanBeAdded(named: name, to: policies, on: broker)
+        var definition = settings
+        // A policy cannot be empty, so add a setting that changes nothing.
+        if definition.isEmpty { definition["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        return PolicyInfo(
+            vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
+            appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
+            priority: min(abovePriority, .max - 1) + 1, definition: definition)
     }
 
     /// The settings of a policy that concern queues.
@@ -304,10 +333,10 @@ package struct ConversionPlan: Sendable {
         func canApplyToClassicQueues(_ policy: PolicyInfo) -> Bool {
             policy.targets(.classic) && policy.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty
         }
-        // A policy that cannot apply to classic queues was written for queues like the new one, so its settings are
-        // kept.
+        // A policy that cannot apply to classic queues was written for quorum queues, so add its settings. Where the
+        // two conflict, the old setting wins.
         if let quorumPolicy, !canApplyToClassicQueues(quorumPolicy) {
-            wantedSettings.merge(Self.queueSettings(quorumPolicy)) { own, _ in own }
+            wantedSettings.merge(Self.queueSettings(quorumPolicy)) { oldValue, _ in oldValue }
         }
         // `x-overflow` overrides the policy in a classic queue, but the policy would win in a quorum queue. Leave the
         // setting out of the policy, so that the argument still applies.
@@ -326,7 +355,8 @@ package struct ConversionPlan: Sendable {
         }
     }
 
-    /// Sets ``capacity``, the settings of the temporary queue, and the ``details`` and ``warnings`` for the user.
+    /// Works out how the quorum queue will behave under `policies`, which include its new policy. From that it sets
+    /// ``capacity``, the settings of the temporary queue, and the ``details`` and ``warnings`` for the user.
     private mutating func planQueuesAndNotice(
         for queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
         on broker: EndpointCapabilities
@@ -348,7 +378,7 @@ package struct ConversionPlan: Sendable {
 
     /// Chooses the settings of the temporary queue. It gets a delivery limit, because only then do requeued messages
     /// keep their position. It also gets the old dead-letter settings, so that a message whose own TTL ends there is
-    /// dead-lettered as before.
+    /// dead-lettered as before. Another argument stores the ``Record``, from which a later run can resume.
     private mutating func planTemporaryQueue(keepingDeadLetterSettingsOf oldRules: QueueRules) throws(EndpointError) {
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
@@ -374,8 +404,8 @@ package struct ConversionPlan: Sendable {
         } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
         }
-        // If even a message with an empty body counts towards the byte limit, the queue counts properties too.
-        if let capacity, capacity.maxBytes != nil, capacity.size(body: 0, properties: 1) > 0 {
+        let countsPropertyBytes = (capacity?.size(body: 0, properties: 1) ?? 0) > 0
+        if capacity?.maxBytes != nil, countsPropertyBytes {
             warnings.append(
                 "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")
         }
@@ -391,6 +421,8 @@ package struct ConversionPlan: Sendable {
         }
     }
 
+    /// Warns that messages sent through the default exchange have no route between the deletion of the classic queue
+    /// and the declaration of the new one. It names the queues that dead-letter to it through that exchange.
     private mutating func warnOfMomentWithoutQueue(_ queue: QueueInfo, in topology: VhostTopology) {
         let deadLetterSources = topology.deadLetterSources(of: queue.name).filter {
             topology.rules(of: $0)?.deadLetterExchange == ""
@@ -401,15 +433,17 @@ package struct ConversionPlan: Sendable {
                     ? "." : "; that includes dead letters from \(Figures.some(deadLetterSources))."))
     }
 
+    /// The sentences of ``details`` for a new conversion: the summary, the new settings, and how the messages move.
     private func detailSentences(
         for queue: QueueInfo, becoming quorumQueue: QueueInfo, policySentence: String?, on broker: EndpointCapabilities
     ) -> [String] {
         let definition = quorumQueue.effectivePolicyDefinition ?? [:]
         let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
+        // The effective value of each setting that an argument (without its `x-`) or the policy mentions.
         let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) }
         let keys = argumentKeys + definition.keys
-        let effectiveSettings = keys.filter { $0 != "queue-type" }.compactMap { key in newRules[key].map { (key, $0) } }
-        let settings = Dictionary(effectiveSettings) { _, last in last }
+        var settings: [String: JSONValue] = [:]
+        for key in keys where key != "queue-type" { settings[key] = newRules[key] }
         let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
         let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
         return [
@@ -433,6 +467,7 @@ package struct ConversionPlan: Sendable {
         ].compactMap { $0 }
     }
 
+    /// The warning that tells the user how clients must change their declaration of the queue.
     private var declarationAdvice: String {
         let newArguments = record.quorum.arguments
         let removedKeys = record.arguments.keys.filter { newArguments[$0] == nil }.sorted()
@@ -444,7 +479,8 @@ package struct ConversionPlan: Sendable {
 }
 
 /// Converts the arguments or policy keys of a classic queue to those that a quorum queue supports (RabbitMQ, "Migrating
-/// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with any other.
+/// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with an unsupported one.
+/// `prefix` is "x-" for arguments, and empty for policy keys.
 private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
     let unsupportedKeys = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map {
         prefix + $0
@@ -456,6 +492,7 @@ private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> 
     return supportedSettings
 }
 
+/// Formats settings as "key=value, key=value", sorted by key. An empty string is shown as `""`.
 private func settingsText(_ settings: [String: JSONValue]) -> String {
     let pairs = settings.sorted { $0.key < $1.key }.map { key, value in
         value == "" ? "\(key)=\"\"" : "\(key)=\(value)"

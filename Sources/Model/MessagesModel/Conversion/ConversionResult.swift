@@ -2,10 +2,10 @@ package import WarrenManagementModel
 
 /// How a conversion has ended. No message is lost in any case, unless ``atRisk`` says so.
 package struct ConversionResult: Hashable, Sendable {
-    /// What the queue is now. The associated text is the reason.
+    /// The state in which the conversion has left the queue. The text of a case says why it was not converted.
     package enum Outcome: Hashable, Sendable {
         case converted
-        /// It was a quorum queue before.
+        /// The queue was already a quorum queue, so nothing was done.
         case unchanged
         /// It is a classic queue, with all its bindings and messages.
         case rolledBack(String)

@@ -19,17 +19,17 @@ struct QueueClients {
         var connections: [ConnectionInfo] = []
         var channels: [ChannelInfo] = []
         do throws(EndpointError) {
+            // The lists of connections and channels only supply names, so fetch them only if there are clients to name.
             if getsMessages || !consumers.isEmpty { connections = try await endpoint.everyConnection(vhost: id.vhost) }
             if getsMessages { channels = try await endpoint.everyChannel(vhost: id.vhost) }
         } catch let error where error.isRefusal {
             // The clients are still reported, only without their names.
         }
         let publishers = publisherNames(of: channels, among: connections)
-        return QueueClients(
-            consumers: consumers.map {
-                ClientIdentity($0.channelDetails, among: connections)?.words ?? "the tag \($0.consumerTag)"
-            },
-            publishers: getsMessages ? publishers : nil)
+        let consumerNames = consumers.map { consumer in
+            ClientIdentity(consumer.channelDetails, among: connections)?.words ?? "the tag \(consumer.consumerTag)"
+        }
+        return QueueClients(consumers: consumerNames, publishers: getsMessages ? publishers : nil)
     }
 
     /// The names of the clients whose channels are publishing now.
@@ -39,15 +39,15 @@ struct QueueClients {
         }
     }
 
-    /// The clients as text, such as "it is consumed by …"; nil if the queue has none.
+    /// The clients as text, such as "it is consumed by …"; nil if the queue has no consumers and receives no messages.
     var summary: String? {
         func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
-        let parts = [
-            consumers.isEmpty ? nil : "it is consumed by \(names(consumers))",
-            publishers.map {
-                "it gets messages" + ($0.isEmpty ? "" : ", and the publishers in its vhost are \(names($0))")
-            },
-        ].compactMap { $0 }
+        var parts: [String] = []
+        if !consumers.isEmpty { parts.append("it is consumed by \(names(consumers))") }
+        if let publishers {
+            let candidates = publishers.isEmpty ? "" : ", and the publishers in its vhost are \(names(publishers))"
+            parts.append("it gets messages" + candidates)
+        }
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 }
