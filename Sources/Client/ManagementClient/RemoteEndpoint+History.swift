@@ -50,7 +50,7 @@ extension KeptSample {
     /// oldest first, without timestamps.
     static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
-        var timedSeries: [TimedSeries] = []
+        var reportedSeries: [TimedSeries] = []
         var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
@@ -60,12 +60,25 @@ extension KeptSample {
                 figuresByAge[stepsAgo][figure] = value.figure
             }
             let samples = timedSamples(in: details)
-            if !samples.isEmpty { timedSeries.append((figure, figure.isGauge ? samples : rates(of: samples))) }
+            if !samples.isEmpty { reportedSeries.append((figure, samples)) }
+        }
+        let timedSeries: [TimedSeries] = withoutPadding(reportedSeries).map { figure, samples in
+            (figure, figure.isGauge ? samples : rates(of: samples))
         }
         storeByAge(timedSeries, in: &figuresByAge, step: step)
         return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map { stepsAgo, figures in
             KeptSample(age: .seconds(stepsAgo * step), figures: figures)
         }
+    }
+
+    /// Drops the samples from before the first one in which any figure was above zero.
+    ///
+    /// RabbitMQ reports zeros for the time before it began to measure, for example before a node restarted. Nothing
+    /// distinguishes them from real zeros, so both count as unknown.
+    private static func withoutPadding(_ series: [TimedSeries]) -> [TimedSeries] {
+        let nonzeroSamples = series.flatMap(\.samples).filter { $0.value > 0 }
+        guard let measuredSince = nonzeroSamples.map(\.time).min() else { return [] }
+        return series.map { figure, samples in (figure, samples.filter { $0.time >= measuredSince }) }
     }
 
     /// Stores each timed sample under its age, which is counted in steps.

@@ -198,6 +198,27 @@ import WarrenManagementModel
             ])
     }
 
+    /// RabbitMQ 4.3.6 answers like this after a restart, although the queue held its messages all the time. See
+    /// `findings/history-before-start-is-zero.sh`.
+    @Test("the zeros from before RabbitMQ began to measure are unknown, but later zeros are kept")
+    func zerosBeforeStart() throws {
+        func series(_ values: [Int]) -> String {
+            let samples = values.enumerated().map { index, value in
+                #"{"sample": \#(value), "timestamp": \#(1_798_260_610_000 - index * 5_000)}"#
+            }
+            return #"{"samples": [\#(samples.joined(separator: ","))]}"#
+        }
+        let kept = try samples(
+            """
+            {"messages_ready_details": \(series([7, 0, 7, 0, 0])),
+             "messages_unacknowledged_details": \(series([0, 0, 0, 0, 0]))}
+            """)
+        #expect(kept.map(\.age) == [.seconds(10), .seconds(5), .zero])
+        #expect(kept.map { $0.figures[.ready] } == [7, 0, 7])
+        #expect(kept.map { $0.figures[.unacknowledged] } == [0, 0, 0])
+        #expect(try samples(#"{"messages_ready_details": \#(series([0, 0]))}"#).isEmpty)
+    }
+
     @Test("two samples of a counter give a rate only if they are at least a second apart", arguments: [0, 999, 1_000])
     func closeSamples(milliseconds: Int) throws {
         let kept = try samples(
