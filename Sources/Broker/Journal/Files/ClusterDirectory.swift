@@ -36,20 +36,15 @@ package final class ClusterDirectory: Sendable {
         }
         if storedNodeCount == nil { try Self.checkHoldsNoSingleNode(path) }
         try DataDirectory.make(path)
-        let file = try Self.acquireLock(in: path)
-        lock = file
-        do throws(StorageError) {
-            if storedNodeCount == nil {
-                try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.firstStartMarker)\n", in: path)
-            } else {
-                // An earlier run may have stopped after every node had written its journal, but before recording that.
-                try markFirstStartComplete()
-                try checkMajorityHasJournals()
-                try recordLostJournals()
-            }
-        } catch {
-            SystemCall.close(file)
-            throw error
+        lock = try Self.acquireLock(in: path)
+        // All properties are set, so `deinit` closes the lock file if one of these throws.
+        if storedNodeCount == nil {
+            try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.firstStartMarker)\n", in: path)
+        } else {
+            // An earlier run may have stopped after every node had written its journal, but before recording that.
+            try markFirstStartComplete()
+            try checkMajorityHasJournals()
+            try recordLostJournals()
         }
     }
 

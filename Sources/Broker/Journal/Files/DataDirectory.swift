@@ -24,13 +24,9 @@ package final class DataDirectory: Sendable {
         let name = path + "/lock"
         let file = try Self.acquireLock(name, in: path)
         lock = file
-        do throws(StorageError) {
-            try Self.writeProcessID(to: file, name)
-            try checkAndUpdateFormat()
-        } catch {
-            close(file)
-            throw error
-        }
+        // All properties are set, so `deinit` closes the lock file if one of these throws.
+        try Self.writeProcessID(to: file, name)
+        try checkAndUpdateFormat()
     }
 
     private static func writeProcessID(to file: Int32, _ name: String) throws(StorageError) {
