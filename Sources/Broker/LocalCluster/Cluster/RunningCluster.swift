@@ -61,9 +61,10 @@ package final class RunningCluster: Sendable {
                 path: data.path, members: options.names.map(LocalNodeSettings.directoryName))
             let settings = LocalNodeSettings(
                 template: template, names: options.names, directory: directory, data: data)
-            nodes = try options.names.enumerated().map { index, name in
-                LocalNode(
-                    UInt32(index + 1), name: name, ports: try options.reservePorts(of: index), settings: settings)
+            // Reserve all ports before any node starts its thread, so that a taken port leaves no thread behind.
+            let ports = try options.names.indices.map(options.reservePorts(of:))
+            nodes = options.names.enumerated().map { index, name in
+                LocalNode(UInt32(index + 1), name: name, ports: ports[index], settings: settings)
             }
         } catch {
             temporaryDirectory?.remove()
