@@ -271,7 +271,7 @@ extension Connection {
         let waitingSince = phase == .closing ? max(connectedAt, lastReceived) : connectedAt
         let deadline = waitingSince.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         if now >= deadline {
-            reportClose("it has not logged in within \(Limits.handshakeSeconds) s")
+            reportClose("it has not finished the handshake within \(Limits.handshakeSeconds) s")
             close()
             return nil
         }
