@@ -40,7 +40,9 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
             return nil
         } catch {
             switch error {
-            case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled: throw error
+            case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled, .tunnelFailed,
+                .passwordMissing:
+                throw error
             case .notFound, .refused, .noUsableListener, .notBegun, .forbidden, .server, .malformed, .notRecorded:
                 return error
             }

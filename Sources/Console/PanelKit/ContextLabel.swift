@@ -72,21 +72,12 @@ extension PanelContext {
 }
 
 extension EndpointError {
-    /// The subject of a ``notBegun(_:reason:)`` error when the tunnel of a context cannot be opened.
-    package static let tunnel = "the tunnel"
-    /// The error for a context that names a user but no source for the password.
-    package static let passwordMissing = notBegun(
-        "the login", reason: "no password is saved; Warren asks for it when you open the context")
-
-    /// Whether the login failed, because the password or token could not be read or the broker refused it.
+    /// Whether no login took place or the broker refused it. The former happens if the password or token could not be
+    /// read, or if the tunnel could not be opened.
     package var isAboutLogin: Bool {
         switch self {
-        case .notBegun, .unauthorized: true
+        case .notBegun, .passwordMissing, .tunnelFailed, .unauthorized: true
         default: false
         }
     }
-
-    /// Why a context cannot be used, as text. For a login or a tunnel that could not be started, this is only the
-    /// reason, without the rest of the error message.
-    package var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 }

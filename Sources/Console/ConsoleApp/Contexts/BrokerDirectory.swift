@@ -26,7 +26,8 @@ package actor BrokerDirectory {
 
     /// The broker of a context. No request is sent to it yet.
     ///
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it cannot be opened. The next call tries again.
+    /// - Throws: `tunnelFailed`, `passwordMissing`, or `notBegun` if the login cannot be read. The next call tries
+    ///   again.
     package func broker(named name: String) async throws(EndpointError) -> ConsoleBroker {
         let opening = brokers[name] ?? Task { [open] in try await open(name, nil) }
         brokers[name] = opening
@@ -36,7 +37,8 @@ package actor BrokerDirectory {
             // Forget the failed attempt, unless another one has replaced it meanwhile.
             if brokers[name] == opening { brokers[name] = nil }
             if error is PasswordMissing { throw .passwordMissing }
-            throw .notBegun(error is Tunnel.Failure ? EndpointError.tunnel : "the login", reason: "\(error)")
+            if error is Tunnel.Failure { throw .tunnelFailed(reason: "\(error)") }
+            throw .notBegun("the login", reason: "\(error)")
         }
     }
 

@@ -108,7 +108,7 @@ extension ConsoleState {
         guard let failure else { return [.showContext(opening.name)] }
         guard let label = settings.contexts.first(where: { $0.name == opening.name }),
             label.asksForLogin(after: failure)
-        else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.contextWords)") }
+        else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.reason)") }
         askForLogin(to: label, user: opening.user ?? label.user, after: failure)
         return []
     }

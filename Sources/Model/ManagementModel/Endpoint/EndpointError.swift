@@ -22,6 +22,10 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case noUsableListener(host: String, reason: String)
     /// The operation did not begin, and nothing was changed.
     case notBegun(_ what: String, reason: String)
+    /// The tunnel command of a context has failed, so no request was sent.
+    case tunnelFailed(reason: String)
+    /// A context names a user but no source for the password, so no request was sent.
+    case passwordMissing
     /// Too many requests (429). `retryAfter` is how long to wait, if the broker says so.
     case throttled(retryAfter: Duration?)
     /// The broker failed (5xx) or answered with an unexpected status.
@@ -89,6 +93,10 @@ extension EndpointError: CustomStringConvertible {
                 "the broker refused AMQP at \(host): \(reason)"
             case .notBegun(let what, let reason):
                 "\(what) did not begin: \(reason)"
+            case .tunnelFailed(let reason):
+                reason
+            case .passwordMissing:
+                "no password is saved; Warren asks for it when you open the context"
             case .throttled(let wait?):
                 "the broker requires a wait of \(wait.secondsText) s before the next request"
             case .throttled(nil):

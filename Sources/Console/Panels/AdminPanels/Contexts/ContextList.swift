@@ -113,8 +113,8 @@ package struct ContextLine: Sendable {
     /// Its health according to the last attempt.
     var health: Health {
         switch error {
-        // No request was sent, because the tunnel could not be opened or the login could not be read.
-        case .notBegun(let what, _)?: return what == EndpointError.tunnel ? .noTunnel : .noLogin
+        case .tunnelFailed?: return .noTunnel
+        case .passwordMissing?, .notBegun?: return .noLogin
         case .unauthorized?, .forbidden?: return .refused
         case _?: return .unreachable
         case nil: break
@@ -128,7 +128,7 @@ package struct ContextLine: Sendable {
     /// The failure of the last attempt, if any, and the problems of its nodes according to the last figures.
     package var problems: [Verdict.Line] {
         let answeredAtSeconds: Double = (answeredAt ?? .zero) / .seconds(1)
-        let log = ProblemLog(nodes: summary?.nodes ?? [], contactFailure: error?.contextWords, at: answeredAtSeconds)
+        let log = ProblemLog(nodes: summary?.nodes ?? [], contactFailure: error?.reason, at: answeredAtSeconds)
         return Verdict(log).alarms
     }
 }
@@ -156,7 +156,7 @@ extension ContextLine: Encodable {
         try container.encode(label.name, forKey: .name)
         try container.encode(address, forKey: .endpoint)
         try container.encode(health.rawValue, forKey: .health)
-        try container.encodeIfPresent(error?.contextWords, forKey: .error)
+        try container.encodeIfPresent(error?.reason, forKey: .error)
         try container.encodeIfPresent(summary?.overview, forKey: .overview)
         try container.encodeIfPresent(summary?.nodes, forKey: .nodes)
     }

@@ -102,11 +102,11 @@ enum ContextRows {
             case .waiting: "waiting for its login and its first answer."
             case .slow: "its figures are out of date. A slow broker is polled less often."
             case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
-            case .unreachable: line.error?.contextWords ?? ""
+            case .unreachable: line.error?.reason ?? ""
             case _ where canAskForPassword:
                 "it needs a login. \(state.keyName(of: .open)) asks for the password."
             case .noLogin, .noTunnel, .refused:
-                "\(line.error?.contextWords ?? ""). \(state.keyName(of: .refresh)) tries again."
+                "\(line.error?.reason ?? ""). \(state.keyName(of: .refresh)) tries again."
             }
         return RowDescription(text: "\(line.label.name): \(text)", role: health == .ok ? .dim : health.role)
     }
