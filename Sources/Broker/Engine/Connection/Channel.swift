@@ -286,7 +286,7 @@ final class Channel {
         guard frame.type == .method, let method = try? Method.decode(frame.payload) else { return }
         switch method {
         case .channelCloseOK:
-            phase = .ended
+            markEnded()
             connection.forget(self)
         case .channelClose:
             connection.send(ChannelCloseOK(), on: number)
@@ -476,13 +476,18 @@ final class Channel {
     func end() {
         guard phase != .ended else { return }
         releaseResources()
-        phase = .ended
-        if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
+        markEnded()
         if let sending { node.store.release(sending.record) }
         sending = nil
         connection.sendingBodies.removeAll { $0 === self }
         // If `handleHeldFrames` is running, it drops the remaining frames itself.
         if !isReplaying { dropHeldFrames() }
+    }
+
+    /// Adds the channel's publishes to the node's totals, which from now on no longer read them from the channel.
+    private func markEnded() {
+        phase = .ended
+        if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
     }
 
     /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that
