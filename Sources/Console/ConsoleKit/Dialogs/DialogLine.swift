@@ -80,9 +80,8 @@ package enum DialogLine {
                 continue
             }
             guard let focus = lines.firstIndex(where: \.isFocusedChoice) else {
-                // No choice has the focus, so give up the remaining text or, if there is none, scroll the fields.
-                return textIndices.isEmpty
-                    ? linesAroundFocus(lines, rows: rows) : fit(removing: textIndices, from: lines, rows: rows)
+                // No choice has the focus, so give up the remaining text. If that is not enough, scroll the fields.
+                return linesAroundFocus(fit(removing: textIndices, from: lines, rows: rows), rows: rows)
             }
             let otherChoices = lines.indices.filter { $0 != focus && lines[$0].isChoice }
             guard let farthest = otherChoices.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
@@ -94,7 +93,7 @@ package enum DialogLine {
     /// The `rows` lines around the focused field, or the last lines if no field has the focus.
     private static func linesAroundFocus(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
-        let lastStart = lines.count - rows
+        let lastStart = max(0, lines.count - rows)
         let first = focus.map { max(0, min($0 - rows / 2, lastStart)) } ?? lastStart
         return Array(lines.dropFirst(first).prefix(rows))
     }
@@ -102,12 +101,9 @@ package enum DialogLine {
     /// Removes up to three remaining lines of text, for a very short screen. `texts` holds their indices. The second
     /// line, which names the vhost and the endpoint, is removed first, and the first line last.
     private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
-        var lines = lines
-        let removalOrder = [1, 2, 0]
-        for place in removalOrder where lines.count > rows && texts.indices.contains(place) {
-            lines[texts[place]] = .empty
-        }
-        return lines.count <= rows ? lines : lines.filter { !$0.isBlank }
+        let removalOrder = [1, 2, 0].filter(texts.indices.contains).map { texts[$0] }
+        let removedIndices = removalOrder.prefix(lines.count - rows)
+        return lines.indices.filter { !removedIndices.contains($0) }.map { lines[$0] }
     }
 
     /// The number of columns that the line needs without wrapping.
