@@ -36,8 +36,6 @@ final class Mirror {
     /// Whether anything has been journaled since the last call of `acknowledge`.
     private var hasUnawaitedWrites = false
     private var isAcknowledgementScheduled = false
-    /// Whether the leader has begun a session.
-    private(set) var hasBegun = false
 
     init(_ copy: ClassicQueue, in mirrors: Mirrors) {
         self.copy = copy
@@ -71,7 +69,6 @@ final class Mirror {
             abandon()
             leader = peer
             self.header = header
-            hasBegun = true
             self.begin(begin)
             return
         }
