@@ -84,7 +84,9 @@ extension ObjectDetail {
         add("protocol", connection.protocol)
         add("authentication", connection.authMechanism)
         add("encrypted", flag: connection.ssl)
-        add("channels", connection.channels.map { "\($0.grouped) of \(connection.channelMax ?? 0)" })
+        // A `channel_max` of 0 means that there is no limit.
+        let channelLimit = connection.channelMax.flatMap { $0 > 0 ? " of \($0)" : nil } ?? ""
+        add("channels", connection.channels.map { $0.grouped + channelLimit })
         add("largest frame", connection.frameMax.map(Figures.bytes))
         add("heartbeat", connection.timeout.map { $0 == 0 ? "none" : "\($0) s" })
         add("received", traffic(connection.received))
