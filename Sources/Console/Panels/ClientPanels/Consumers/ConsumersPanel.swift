@@ -16,12 +16,7 @@ package struct ConsumersPanel: ListPanel {
         rows: { consumers, state in
             consumers.map { listedConsumer in
                 var consumer = listedConsumer.extendingAckWait(from: state.monitor.history)
-                let clientProblems =
-                    consumer.info.channelDetails?.connectionName.map { state.problems[.connection($0)] } ?? []
-                // Of the client's problems, keep those that it causes as a consumer of this queue.
-                let problems = clientProblems.filter {
-                    $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
-                }
+                let problems = problemsCaused(by: consumer, state)
                 consumer.isBlamed = !problems.isEmpty
                 return ConsumerRows.row(consumer, showsVhost: state.monitor.showsVhost).explained(by: problems)
             }
@@ -30,7 +25,9 @@ package struct ConsumersPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        consumer(ref, state.monitor).map { ObjectDetail($0) }
+        guard var shown = consumer(ref, state.monitor) else { return nil }
+        shown.isBlamed = !problemsCaused(by: shown, state).isEmpty
+        return ObjectDetail(shown)
     }
 
     /// Brokers count messages for each channel, not for each consumer, so these are the charts of the channel.
@@ -68,4 +65,12 @@ package struct ConsumersPanel: ListPanel {
 
 private func consumer(_ ref: ObjectRef, _ monitor: MonitorState) -> ListedConsumer? {
     monitor[.consumers].value?.items.first { $0.id == ref.id }?.extendingAckWait(from: monitor.history)
+}
+
+/// The problems that a client causes as a consumer of this queue. Its other problems are left out.
+private func problemsCaused(by consumer: ListedConsumer, _ state: any PanelContext) -> [Problem] {
+    guard let connection = consumer.info.channelDetails?.connectionName else { return [] }
+    return state.problems[.connection(connection)].filter {
+        $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
+    }
 }
