@@ -102,9 +102,10 @@ extension ObjectDetail {
         for channel in channels {
             let mode = ChannelRows.mode(channel)
             let unacked = Figures.count(channel.messagesUnacknowledged)
+            let prefetch = Figures.count(channel.prefetchCount)
             lines.append(
                 .row(
-                    "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(channel.prefetchCount ?? 0)",
+                    "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(prefetch)",
                     .text, Link(opens: .channel(channel.name))))
         }
     }

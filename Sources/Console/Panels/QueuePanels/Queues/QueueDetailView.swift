@@ -100,7 +100,7 @@ enum QueueDetailView {
         var traits = [kind.joined(separator: ", ")]
         if let node = queue.leader ?? queue.node { traits.append("on \(node)") }
         if let members = queue.members, members.count > 1 {
-            traits.append("members \(queue.online?.count ?? 0)/\(members.count)")
+            traits.append("members \(Figures.count(queue.online?.count))/\(members.count)")
         }
         let policies = SettingsInForce.policies(of: queue)
         if !policies.isEmpty { traits.append(policies) }

@@ -50,7 +50,7 @@ extension RowDescription {
         case .session:
             let expiryNote =
                 rules.expires.map { " Its session ends after \(Figures.age(.milliseconds($0))) offline." } ?? ""
-            let messages = Figures.messages(queue.messagesReady ?? 0)
+            let messages = queue.messagesReady.map { Figures.messages($0) } ?? "its messages"
             return "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(messages).\(expiryNote)"
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."
         case .work, .deadLetters:
