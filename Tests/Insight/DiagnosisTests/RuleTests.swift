@@ -509,6 +509,11 @@ private let clients: [Situation] = [
     Situation("a hundred queues are leaked", "warning queue-leak reply.*", minutes: 3) { scene, now in
         for number in 0..<80 + now / 5 { scene.queue("reply.\(number + 700_000_000)", ready: 1) }
     },
+    Situation("reply queues with random names are declared faster than they expire", minutes: 3) { scene, now in
+        for number in 0..<80 + now / 5 {
+            scene.queue("amq.gen-Zq7xK2mPv9LbT4cWn\(1_000 + number)", ["x-expires": .integer(600_000)])
+        }
+    },
     Situation(
         "a virtual host is at its limit", "warning limit-reached /", saying: "reached its limit of 20 connections",
         minutes: 1

@@ -54,6 +54,9 @@ struct QueueLeak: ProblemRule {
         // One queue per client is normal, but a few connections that consume many randomly named queues have leaked
         // them.
         let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
+        // Queues that the broker is about to delete by itself are no leak, however quickly they are declared.
+        let expiringCount = members.count { !$0.hasConsumers && $0.rules.expires != nil }
+        guard expiringCount * 2 <= count || abandonedCount >= minAbandoned else { return nil }
         let isUnused = isMostlyAbandoned || hasFewOwners
         let isPilingUp = isGrowing && isUnused
         let hasPiledUp = isRandom && abandonedCount >= minAbandoned
