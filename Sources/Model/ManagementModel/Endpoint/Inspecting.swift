@@ -77,14 +77,11 @@ extension Inspecting {
 
     /// Reads every queue, page by page. With statistics, RabbitMQ needs about 10 s for 10,000 queues.
     package func everyQueue(vhost: String?, withStatistics: Bool) async throws(EndpointError) -> [QueueInfo] {
-        var queues: [QueueInfo] = []
-        var request = QueuePageRequest(
-            pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: withStatistics)
-        while true {
-            let page = try await self.queues(request)
-            queues += page.items
-            if page.items.isEmpty || queues.count >= page.filteredCount { return queues }
-            request.page += 1
+        try await everyPage(in: vhost) { request throws(EndpointError) in
+            try await queues(
+                QueuePageRequest(
+                    page: request.page, pageSize: EndpointCapabilities.largestPage, vhost: vhost,
+                    withStatistics: withStatistics))
         }
     }
 
