@@ -117,7 +117,7 @@ struct LoadRound {
             let hasStalled = DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.drainTimeoutNanoseconds
             if hasStalled {
                 throw LoadError.miscounted(
-                    "of \(published) messages published, \(settled) were confirmed and \(consumed) consumed; then "
+                    "of \(published) messages published, \(settled) were confirmed or nacked, and \(consumed) consumed; then "
                         + "nothing came for \(Self.drainTimeoutNanoseconds / 1_000_000_000) s")
             }
             checks += 1
