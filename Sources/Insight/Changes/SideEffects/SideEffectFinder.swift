@@ -480,6 +480,9 @@ struct SideEffectFinder {
                 try deliver(batch, to: id, isExact: batch.isExact && isCertain)
             }
         }
+        if batchIndex < batches.count {
+            effects.notChecked.insert("the dead letters of some queues (too many overflow)")
+        }
     }
 
     /// Adds a batch to one queue. A full queue either refuses the excess or pushes out older messages. If the batch
