@@ -116,7 +116,9 @@ package struct Recording: Sendable {
             }
             guard let decodedLine = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
                 throw RecordingError(
-                    description: "\(path) is damaged at line \(lineNumber); the lines before it can be replayed")
+                    description:
+                        "\(path) is damaged at line \(lineNumber); only a copy that ends before that line can be replayed"
+                )
             }
             decoder.add(decodedLine)
         }
