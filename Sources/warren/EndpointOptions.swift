@@ -29,7 +29,8 @@ struct EndpointOptions: ParsableArguments {
         completion: .custom(contextNames))
     var context: String?
 
-    @Option(help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("Only this vhost. Except for definitions, the default is the context's.", valueName: "name"))
     var vhost: String?
 
     @OptionGroup var login: LoginOptions
