@@ -579,7 +579,8 @@ final class MoveRun: @unchecked Sendable {
         lastActivityAt = .now()
     }
 
-    /// Marks the run as finished, and returns the final tally with its problem and caveats.
+    /// Stops waiting for confirms, and returns the final tally with its problem and caveats. Messages that are still
+    /// unconfirmed count as possible duplicates.
     private func finishAndTally() -> MoveTally {
         isFinished = true
         ledger.abandon()

@@ -131,7 +131,7 @@ package struct HoldStatus: Hashable, Sendable {
     /// The prefix of the tags of the consumers that hold messages.
     package static let tagPrefix = "warren.browser."
 
-    /// Messages that are held now.
+    /// The messages that Warren has received and not acknowledged, so that no other consumer gets them.
     package var held = 0
     /// The messages that are not shown yet: those that were ready at the last check of the queue, plus those that are
     /// held but did not fit into ``maxBytes``.

@@ -18,8 +18,7 @@ extension ConsoleState {
         guard let target = matches.first else { return refuseUnknownName(name, for: action) }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.
-        let areMatchesLoaded = matchesByPanel.contains(matches)
-        if areMatchesLoaded, matches.contains(where: { $0.id != target.id }) {
+        if let loadedMatches, loadedMatches.contains(where: { $0.id != target.id }) {
             let vhosts = matches.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
             return refuse("\(matches.count) vhosts contain \(name). Select one first: \(vhosts).")
         }

@@ -6,7 +6,7 @@ package struct NodeSignal: Hashable, Sendable, Codable {
     package enum Reach: String, Hashable, Sendable, Codable {
         /// The node answers.
         case up
-        /// The node answers, but its member of the queue is not running.
+        /// Only in an answer about a replicated queue: the node answers, but its member of that queue is not running.
         case stopped
         /// The node is connected, but did not answer in time.
         case silent

@@ -37,8 +37,8 @@ package enum Outage: Hashable, Sendable {
 extension ClusterLog.Queue {
     /// The time before the incident in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
-    /// In the demo, the number of most recent pauses between confirms that determine the usual pause. Older ones are
-    /// ignored, because the demo publishes more often shortly before a fault.
+    /// In the demo, only this many of the latest pauses between confirms count as usual. The demo publishes faster
+    /// shortly before a fault, and its earlier, longer pauses would hide a short outage.
     private static let demoPauses = 100
     /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
     private static let maxPauseDelay = Incident.maxPauseDelay

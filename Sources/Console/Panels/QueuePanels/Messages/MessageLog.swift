@@ -88,8 +88,9 @@ package struct MessageLog: Sendable {
             if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
         if followsNewest { cursor = max(0, rows.count - 1) }
-        hiddenEntries.removeFirst(forget(from: hiddenEntries[...]))
-        let forgottenCount = forget(from: rows.prefix(cursor))
+        let hiddenExcess = writeOffExcess(in: hiddenEntries[...])
+        hiddenEntries.removeFirst(hiddenExcess)
+        let forgottenCount = writeOffExcess(in: rows.prefix(cursor))
         rows.removeFirst(forgottenCount)
         cursor -= forgottenCount
         top = max(0, top - forgottenCount)
@@ -98,7 +99,7 @@ package struct MessageLog: Sendable {
 
     /// Returns how many of the first `entries` the caller must remove to stay within the limits, and subtracts their
     /// size from ``keptBytes``.
-    private mutating func forget(from entries: ArraySlice<Entry>) -> Int {
+    private mutating func writeOffExcess(in entries: ArraySlice<Entry>) -> Int {
         guard forgetsOldest else { return 0 }
         var count = 0
         for entry in entries {
