@@ -238,7 +238,7 @@ extension QueueBehaviour {
             queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
         }
         let rules = QueueRules(queue)
-        // Overflow and deletion are hazards only if the queue has consumers, and only statistics include their number.
+        // The hazards of overflow and deletion depend on the number of consumers, which only statistics include.
         let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
         if queue.consumers == nil, needsConsumerCount {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers

@@ -298,7 +298,7 @@ extension Channel {
             if let consumer = consumer(cancel.consumerTag) { stop(consumer) }
             if !noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
         case (_, .moved):
-            // Only a relay gets this answer. The queue is no longer led here, so the client's own node must retry.
+            // Only a relay gets this answer. The queue has moved or is being deleted, so the client's node must retry.
             var tag = ""
             if case .basicConsume(let consume) = method { tag = consume.consumerTag }
             connection.send(RelayMoved(consumerTag: tag), on: number)

@@ -26,7 +26,7 @@ extension Node {
             return
         }
         isWatchingDeliveryAcks = true
-        // Check twice per timeout, so that an overdue delivery is noticed reasonably soon.
+        // Check at least twice per timeout, so that an overdue delivery is noticed reasonably soon.
         let interval = min(max(timeout / 2, 1), Limits.deliveryAckCheckMilliseconds)
         timers.insert(Timer(deadline: now.advanced(milliseconds: interval), target: .deliveryAcks))
     }

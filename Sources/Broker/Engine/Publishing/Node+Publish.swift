@@ -70,7 +70,7 @@ extension Node {
         for receiver in receivers {
             switch receiver {
             case .home(let relayed, let queues):
-                // A firehose copy or a direct reply needs no confirm.
+                // A firehose copy needs no confirm.
                 if case .notice = publisher {
                     relayed.notify(record, publish.message, to: queues)
                 } else {

@@ -104,7 +104,8 @@ enum TopologyRecord {
         case .declareQueue:
             let name = try reader.readShortString()
             let isAutoDelete = try reader.readUInt8() != 0
-            // The record has no flag for durability, because only durable queues are journaled.
+            // The record has no flag for durability. A single node journals only durable queues, and in a cluster
+            // `MetadataCommand` carries the flag.
             let settings = QueueDefinition(
                 isDurable: true, isAutoDelete: isAutoDelete, arguments: try reader.readTable())
             return (index, .declareQueue(virtualHost: host, name: name, settings: settings))

@@ -46,7 +46,7 @@ extension RaftGroup {
         // Keep a copy, because `becomeFollower` clears `progress`.
         let peers = progress
         abortTransfer(into: &output)
-        // A removed leader cannot start an election, so it keeps announcing that it has stepped down.
+        // A leader whose removal is committed cannot stand for election, so it keeps announcing that it stepped down.
         isRetiring = !mayCampaign
         becomeFollower(term: term, now: now, into: &output)
         for peer in peers where peer.isUp { sendStatus(to: peer.member, into: &output) }

@@ -170,6 +170,7 @@ extension ClientMessage {
     /// one.
     private static let minDeathBytes = 80
 
-    /// Whether the message has an `x-death` header. This searches the raw content header instead of decoding it.
+    /// Whether `x-death` occurs in the raw content header. In a message that was sent back, it is nested in another
+    /// header.
     fileprivate var wasDeadLettered: Bool { header.count > Self.minDeathBytes && header.contains("x-death".utf8) }
 }

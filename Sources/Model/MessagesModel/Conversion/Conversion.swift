@@ -100,8 +100,8 @@ package struct Conversion {
         return try outcome.get()
     }
 
-    /// Carries out the steps that are left. It throws only during the checks of a new conversion; any later error
-    /// becomes the outcome `unfinished`.
+    /// Carries out the steps that are left. It throws only while a new conversion is checked and its temporary queue is
+    /// declared; any later error becomes the outcome `unfinished`.
     private mutating func run() async throws(EndpointError) -> ConversionResult {
         var initialBacklog: Int?
         switch plan.stage {

@@ -80,8 +80,8 @@ extension QuorumMember {
     /// Puts an empty entry into the log when the queue has been unused for too long. Once the entry is applied, it is
     /// certain whether a consumer has subscribed meanwhile.
     ///
-    /// The attempt is only postponed if an earlier probe is pending, or if the policies are not settled and `expires`
-    /// may still change.
+    /// No entry is added while an earlier probe is pending, or while the policies are not settled and `expires` may
+    /// still change. The next attempt follows after a pause.
     func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var probeIndex: UInt64?

@@ -185,14 +185,14 @@ enum FailoverView {
             return ("The link " + ends, "cut", period.from)
         }
         // Queues are mentioned only if no node or link has failed.
-        var failures = nodeFailures + linkFailures
-        if failures.isEmpty {
-            failures = leaderlessQueues.map { queue -> Failure in
+        let failures = nodeFailures + linkFailures
+        let firstFailure: Failure? =
+            failures.first
+            ?? leaderlessQueues.first.map { queue -> Failure in
                 (queue.id.name, "down", log.periods(of: queue).last?.from)
             }
-        }
-        guard let (name, word, since) = failures.first else { return nil }
-        let otherCount = failures.count - 1
+        guard let (name, word, since) = firstFailure else { return nil }
+        let otherCount = (failures.isEmpty ? leaderlessQueues.count : failures.count) - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
         return "\(name) has been \(word) since before \(time)" + (otherCount > 0 ? ", and \(otherCount) more." : ".")
     }

@@ -66,7 +66,7 @@ struct QueueFull: ProblemRule {
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
     /// Critical if the overflow loses messages, a warning if they are dead-lettered or their publishers can notice the
-    /// refusal, and `info` if the limit looks intended or nothing overflows.
+    /// refusal, and `info` if the limit looks intended or complete counters show no overflow.
     private func severity(of queue: QueueFacts) -> Problem.Severity {
         // A queue with a length limit of 0 dead-letters every message that it cannot deliver at once, which is
         // intended.

@@ -29,7 +29,8 @@ struct ConnectionChurn: ProblemRule {
     let publishesPerSecond: Double?
 
     /// Blames the users whose short-lived connections were seen. If the broker also counts many new connections that
-    /// those users do not explain, it blames the vhost that they publish to, or failing that the whole broker.
+    /// those users do not explain, it blames the vhost that they publish to. The whole broker is blamed only if no
+    /// user or vhost can be.
     static func find(in facts: Facts) -> [Detection] {
         let connectionsCreated = facts.observed.connectionsCreated
         let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
