@@ -140,7 +140,7 @@ struct MoveLedger {
 
     /// Call this once the queue has stopped delivering. Returns the acknowledgements that were held back, including
     /// those of confirmed messages that come after unconfirmed ones.
-    mutating func deliveriesEnded() -> [Acknowledgement] {
+    mutating func releaseAcknowledgements() -> [Acknowledgement] {
         remainingAcks = nil
         var acknowledgements = settleAnsweredMessages()
         // Confirmed messages that are still in the list are stuck behind an unanswered one. Settle them one by one.

@@ -171,13 +171,15 @@ final class MoveRun: @unchecked Sendable {
         try await source.stop(for: self)
         // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
         // process ends are at both places.
-        await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
+        await onLoop { [self] in acknowledge(ledger.releaseAcknowledgements()) }
         await wait { [self] in ledger.unanswered == 0 || shouldGiveUpOnConfirms }
         let heldCount: Int = await onLoop { [self] in
-            acknowledge(ledger.deliveriesEnded())
+            acknowledge(ledger.releaseAcknowledgements())
             // While a confirm is missing, nothing is requeued here. Closing the connection requeues what is left.
             guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
-            return order.keeps ? received : received - ledger.tally.moved
+            // A copy acknowledges nothing, so all of its messages go back.
+            let isCopy = order.keeps
+            return isCopy ? received : received - ledger.tally.moved
         }
         try await source.end(puttingBack: heldCount, safety)
     }

@@ -141,7 +141,6 @@ package struct ListScope: Hashable, Sendable {
     /// Whether every item that passes the filter is loaded.
     package var isWhole: Bool { loaded >= filtered }
 
-    /// Creates a scope from its three counts.
     package init(loaded: Int, filtered: Int, total: Int) {
         self.loaded = loaded
         self.filtered = filtered

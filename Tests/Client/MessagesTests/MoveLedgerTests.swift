@@ -17,7 +17,7 @@ struct MoveLedgerTests {
             ledger.recordConfirm(number, multiple: multiple, isAck: isAck)
         }
         func comeBack(_ fingerprint: Int) -> Bool { ledger.recordReturn(fingerprint: fingerprint) }
-        func deliveriesEnded() -> [Ack] { ledger.deliveriesEnded() }
+        func releaseAcknowledgements() -> [Ack] { ledger.releaseAcknowledgements() }
     }
 
     @Test("a message is acknowledged in its queue only once its new place has confirmed it")
@@ -83,7 +83,7 @@ struct MoveLedgerTests {
         book.ledger.holdAcknowledgements()
         for number in 1...3 { #expect(book.answer(UInt64(number), multiple: false, isAck: true).isEmpty) }
         #expect(book.ledger.unanswered == 0 && book.tally.moved == 0)
-        #expect(book.deliveriesEnded() == [Ack(tag: 3, multiple: true)])
+        #expect(book.releaseAcknowledgements() == [Ack(tag: 3, multiple: true)])
         #expect(book.tally.moved == 3)
     }
 
@@ -92,7 +92,7 @@ struct MoveLedgerTests {
         let book = Book(keeps: false, allowance: 2)
         for tag in 1...4 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
         #expect(book.answer(4, multiple: true, isAck: true) == [Ack(tag: 2, multiple: true)])
-        #expect(book.deliveriesEnded() == [Ack(tag: 4, multiple: true)])
+        #expect(book.releaseAcknowledgements() == [Ack(tag: 4, multiple: true)])
         #expect(book.tally.moved == 4)
     }
 
@@ -102,7 +102,7 @@ struct MoveLedgerTests {
         for tag in 1...4 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
         for tag in 2...3 { #expect(book.answer(UInt64(tag), multiple: false, isAck: true).isEmpty) }
         #expect(book.ledger.unsettled == 4)
-        #expect(book.deliveriesEnded() == [Ack(tag: 2, multiple: false), Ack(tag: 3, multiple: false)])
+        #expect(book.releaseAcknowledgements() == [Ack(tag: 2, multiple: false), Ack(tag: 3, multiple: false)])
         // The late confirm arrives.
         #expect(book.answer(1, multiple: false, isAck: true) == [Ack(tag: 1, multiple: true)])
         book.ledger.abandon()

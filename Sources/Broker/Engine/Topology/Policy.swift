@@ -68,7 +68,7 @@ struct Policy: Hashable, Sendable {
         let overriddenNames = overridingPairs.map(\.name)
         let remainingPairs = merged.definition.pairs.filter { !overriddenNames.contains($0.name) }
         merged.definition = FieldTable((overridingPairs + remainingPairs).sorted { $0.name < $1.name })
-        // An empty name marks a placeholder, which `Policies.effective` makes if no policy is known to match.
+        // `Policies.effective` uses a nameless operator policy if none is known to match. The queue then reports none.
         merged.operatorName = name.isEmpty ? nil : name
         return merged
     }

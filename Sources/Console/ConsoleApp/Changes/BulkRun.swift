@@ -42,10 +42,12 @@ struct BulkRun: Sendable {
     mutating func record(_ result: Result<MutationResult, EndpointError>) {
         done += 1
         switch result {
-        case .success(.removed(let count)): removed = removed.addingReportingOverflow(count).partialValue
+        case .success(.removed(let count)): removed &+= count
         case .success(.moved(let tally, let order)) where tally.isComplete:
-            moved = (moved?.tally.followed(by: tally) ?? tally, order)
+            let totalTally = moved?.tally.followed(by: tally) ?? tally
+            moved = (totalTally, order)
         case .success(.moved(let tally, let order)):
+            // An undo is about one object. Any other run may cover several queues, so say which one has failed.
             let queuePrefix = undo == nil ? "\(order.from.name): " : ""
             recordFailure(queuePrefix + tally.summary(for: order))
             // If lines of the file remain to be restored, the undo is offered again and resumes there.

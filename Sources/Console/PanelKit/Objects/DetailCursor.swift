@@ -19,7 +19,7 @@ package struct DetailCursor: Sendable {
     /// Moves the selection by `step` lines, stopping at the first or the last line. Only a line with a link is
     /// highlighted, so a single step goes to the next such line on the screen, or scrolls if there is none.
     package mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
-        var targetLine = line.addingReportingOverflow(step).partialValue
+        var targetLine = line &+ step
         if abs(step) == 1 {
             let firstVisible = top(height: height, count: lines.count)
             let visibleLines = firstVisible..<min(firstVisible + height, lines.count)

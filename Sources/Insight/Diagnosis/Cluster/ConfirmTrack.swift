@@ -83,7 +83,7 @@ package struct ConfirmTrack: Hashable, Sendable {
         guard startIndex < endIndex else { return nil }
         let recordedCounts = buckets[startIndex..<endIndex].compactMap { $0 }
         // The counts come from the endpoint, so let an overflow wrap rather than trap.
-        return recordedCounts.isEmpty ? nil : recordedCounts.reduce(0) { $0.addingReportingOverflow($1).partialValue }
+        return recordedCounts.isEmpty ? nil : recordedCounts.reduce(0) { $0 &+ $1 }
     }
 
     /// The start time of the first bucket after `time` that has a confirm; nil if there is none.

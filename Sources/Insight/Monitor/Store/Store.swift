@@ -173,8 +173,8 @@ struct Store: Sendable {
         }
     }
 
-    /// Records the length of a list of all vhosts. If the page holds the entire list, stores it at `list` and updates
-    /// the panel that shares it. Otherwise drops the stored list.
+    /// Handles the first page of a list that spans all vhosts, and records how long that list is. If the page holds the
+    /// entire list, stores it at `list`, where both the diagnosis and the panel read it. Otherwise clears `list`.
     private mutating func storeWholeList<Item>(
         _ page: Page<Item>, of resource: Resource, in list: WritableKeyPath<WholeLists, Sample<[Item]>>,
         _ demand: Demand, at now: Duration

@@ -285,11 +285,11 @@ package struct FailoverPanel: BackgroundPanel {
             guard !rows.isEmpty else { return }
             let selectedID = target(monitor)
             let currentIndex = rows.firstIndex { $0.id == selectedID } ?? 0
-            let wantedIndex = currentIndex.addingReportingOverflow(step).partialValue
+            let wantedIndex = currentIndex &+ step
             selection = rows[min(max(0, wantedIndex), rows.count - 1)].id
         case .events:
             guard !events.isEmpty else { return }
-            let wantedIndex = selectedIndex(in: events).addingReportingOverflow(step).partialValue
+            let wantedIndex = selectedIndex(in: events) &+ step
             selectedEvent = events[min(max(0, wantedIndex), events.count - 1)].event
             eventsTop = firstVisibleIndex(of: events, height: height)
         }

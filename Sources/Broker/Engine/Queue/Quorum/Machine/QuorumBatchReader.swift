@@ -152,11 +152,13 @@ struct QuorumCommand {
             guard !ofLeader, let shape = MessageRecord.shape(journaled: message(batch)) else { return false }
             return !shape.isChunked
         case .attach:
-            let isTagShortString = small <= 255
+            let consumerTagBytes = small
+            let isTagShortString = consumerTagBytes <= 255
             return !ofLeader && isTagShortString
         case .settle:
             guard !ofLeader, QuorumSettlement(rawValue: flags) != nil else { return false }
-            for index in 0..<Int(size) where range(batch, index) == nil { return false }
+            let rangeCount = Int(size)
+            for index in 0..<rangeCount where range(batch, index) == nil { return false }
             return true
         case .detach, .end, .get, .purge, .deleteIf, .abort: return !ofLeader
         case .prepare: return !ofLeader && hasAscendingRanges(batch)
