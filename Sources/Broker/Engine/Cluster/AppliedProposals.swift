@@ -45,7 +45,8 @@ struct AppliedProposals: Hashable {
 
     /// Adds a proposal's number to its origin, and drops the numbers that the node no longer waits for.
     private mutating func record(_ proposal: MetadataProposal, at index: Int) {
-        // The floor never falls, and never rises above the proposal that is being recorded.
+        // The floor is the lowest proposal number that the node still waits for. It never falls, and never rises above
+        // the number that is being recorded.
         origins[index].floor = max(origins[index].floor, min(proposal.floor, proposal.number))
         let floor = origins[index].floor
         origins[index].numbers.removeAll { $0 < floor }
@@ -53,8 +54,8 @@ struct AppliedProposals: Hashable {
         origins[index].numbers.insert(proposal.number, at: insertionIndex)
     }
 
-    /// Whether the `nodeStarted` proposal of this incarnation has been applied. Until then, the metadata does not say
-    /// whether the node has lost data.
+    /// Whether the `nodeStarted` proposal has been applied for the node and incarnation in `home`. Until then, the
+    /// metadata does not say whether that node lost data when it restarted.
     func hasStarted(_ home: QueueHome) -> Bool {
         origins.contains { $0.node == home.node && $0.incarnation == home.incarnation }
     }

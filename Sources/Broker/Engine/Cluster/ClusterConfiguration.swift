@@ -8,7 +8,6 @@ package struct ClusterConfiguration {
     /// The number of this start of the node: higher than at every earlier start, and not 0. The caller must persist it
     /// across restarts.
     package var incarnation: UInt64
-    /// Sends bytes to the other nodes.
     package var transport: any ClusterTransport
     /// Records the events of the cluster and the confirms of watched queues; nil records nothing.
     package var recorder: TimelineRecorder?

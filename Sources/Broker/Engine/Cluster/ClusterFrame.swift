@@ -7,15 +7,14 @@ internal import WarrenBasics
 ///     5   group            8 bytes
 ///     13  payload
 struct ClusterFrame {
-    /// What a frame carries.
     enum Kind: UInt8 {
         /// A heartbeat for `PeerMonitor`.
         ///
         ///     0   sender           4 bytes
         ///     4   receiver         4 bytes
         ///     8   incarnation      8 bytes   of the sender
-        ///     16  heard            8 bytes   the receiver's incarnation, as far as the sender has heard
-        ///     24  nodes            4 bytes each   those that are up for the sender
+        ///     16  heard            8 bytes   the latest incarnation of the receiver that the sender knows
+        ///     24  nodes            4 bytes each   those that the sender considers up
         case heartbeat = 1
         /// A message of a Raft group, in the encoding of `RaftMessage`.
         case raft = 2
@@ -40,8 +39,8 @@ struct ClusterFrame {
         case relayOpen = 4
         /// AMQP bytes of a relay, preceded by the 8-byte metadata index that they refer to.
         case relayBytes = 5
-        /// An 8-byte count of how many more bytes the receiver may send. A count of 0 means that the relay's client has
-        /// disconnected, and that everything it sent has been forwarded.
+        /// Flow control for a relay: an 8-byte count of how many more bytes the receiver of this frame may send. A
+        /// count of 0 means that the relay's client has disconnected, and that everything it sent has been forwarded.
         case relayWindow = 6
         case relayClosed = 7
         /// The leader of a mirrored queue starts a session with a mirror; see `MirrorBegin`. The group field of all

@@ -32,7 +32,6 @@ struct ClusterLink {
         }
     }
 
-    /// Sends the gathered frames.
     mutating func flush(_ transport: any ClusterTransport) {
         guard !outbound.isEmpty else { return }
         outbound.withUnsafeBytes { transport.send($0, to: peer) }

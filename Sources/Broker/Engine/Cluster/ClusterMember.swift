@@ -47,7 +47,7 @@ final class ClusterMember {
     private(set) var upHomes: [QueueHome] = []
     /// For each other node, the nodes that it listed as up in its last heartbeat.
     private var upNodesByPeer: [UInt32: [UInt32]] = [:]
-    /// The metadata index that was last announced to the other nodes.
+    /// The metadata log index that this node last reported to the other nodes as applied.
     private var announcedIndex: UInt64 = 0
     /// For each node that is down, the time of the next check whether its transient queues must be deleted.
     fileprivate var downNodeChecks: [(peer: UInt32, at: UInt64)] = []
@@ -101,8 +101,8 @@ final class ClusterMember {
         case .memberLost:
             guard let loss = MemberLoss(frame.payload) else { throw .malformed }
             monitor.heard(from: peer)
-            node.replicas[frame.group]?.replace(
-                MemberID(node: peer, incarnation: loss.member), by: loss.wanted)
+            let lostMember = MemberID(node: peer, incarnation: loss.member)
+            node.replicas[frame.group]?.replace(lostMember, by: loss.wanted)
         case .quorumCommands:
             try receiveQuorumCommands(frame, from: peer)
         case .quorumReply:
@@ -118,6 +118,7 @@ final class ClusterMember {
             if frame.group == RaftRecord.metadata { metadata.receiveForwarded(Array(frame.payload)) }
         case .metadataApplied:
             monitor.heard(from: peer)
+            // In this kind of frame, the group field holds a log index.
             metadata.peerApplied(peer, upTo: frame.group)
         case .clientCount:
             monitor.heard(from: peer)
@@ -131,7 +132,8 @@ final class ClusterMember {
         }
     }
 
-    /// Passes a peer's request to send a consumer's deliveries again to this node's member of the quorum queue.
+    /// Handles a peer's request that a quorum queue send a consumer's deliveries again. The request goes to this node's
+    /// Raft member of that queue.
     private func receiveQuorumResume(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
         monitor.heard(from: peer)
@@ -141,7 +143,7 @@ final class ClusterMember {
         member.resume(resume)
     }
 
-    /// Passes a peer's batch of commands to this node's member of the quorum queue.
+    /// Handles a peer's batch of commands for a quorum queue. The batch goes to this node's Raft member of that queue.
     private func receiveQuorumCommands(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
         monitor.heard(from: peer)
@@ -151,8 +153,8 @@ final class ClusterMember {
         member.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
     }
 
-    /// Tells the peer that this node has no member of the quorum queue and knows no leader. The peer then asks another
-    /// node.
+    /// Answers a peer that has written to a quorum queue of which this node is not a member. The reply names no leader,
+    /// so the peer asks another node.
     private func replyLeaderUnknown(to peer: UInt32, _ incarnation: UInt64, group: UInt64) {
         var reply = QuorumReply(to: peer, incarnation: incarnation)
         reply.redirect(to: nil)
@@ -198,7 +200,7 @@ final class ClusterMember {
         metadata.peerUp(peer)
         node.quorum.peerUp(peer)
         node.clientCounts.peerUp()
-        // Outboxes may have been waiting for a queue on this peer.
+        // Committed transactions may have been waiting to send their messages to a queue on this peer.
         node.rollForward.scheduleAll()
         downNodeChecks.removeAll { $0.peer == peer }
         upHomes.removeAll { $0.node == peer }
@@ -304,12 +306,13 @@ final class ClusterMember {
         peerOutput.removeAll()
     }
 
-    /// Announces the metadata index that this node's clients can see. The other nodes do not confirm a change to their
-    /// clients until this node has announced that it has applied the change.
+    /// Tells the other nodes how far this node has applied the metadata log. They wait for this before they confirm a
+    /// change to their clients.
     private func announceAppliedIndex() {
         // A policy that is still being rolled out has not reached all queues, so it does not count as applied yet.
         guard isServing, announcedIndex != node.topology.index, !node.policyRollout.isRunning else { return }
         announcedIndex = node.topology.index
+        // The frame has no payload, because its group field carries the index.
         for home in upHomes { write(.metadataApplied, announcedIndex, to: home.node) { _ in } }
     }
 
@@ -324,11 +327,13 @@ final class ClusterMember {
         let reachesMajority = 2 * upCountWithSelf > configuration.names.count
         guard reachesMajority != hasMajority else { return }
         hasMajority = reachesMajority
-        if reachesMajority { return metadata.catchUp() }
-        guard isServing else { return }
-        isServing = false
-        node.report(.serves(false))
-        node.closeClientConnections()
+        if reachesMajority {
+            metadata.catchUp()
+        } else if isServing {
+            isServing = false
+            node.report(.serves(false))
+            node.closeClientConnections()
+        }
     }
 
     // MARK: Nodes that are down
@@ -362,7 +367,8 @@ final class ClusterMember {
         // Without clients to delay, the policies can be applied to all queues at once.
         if !isServing { node.policyRollout.finish(in: node) }
         node.joinQuorumQueues()
-        // The cluster now knows of any loss of data, and joining has marked the affected quorum members as lost.
+        // If this node had lost data, the cluster knows by now, and `joinQuorumQueues` has marked the affected members
+        // of quorum queues as lost. So both reminders of the loss can be cleared.
         metadata.hasLostData = false
         if metadata.replica.areOthersLost { metadata.replica.clearOthersLost() }
         if !isServing, hasMajority { startServing() }
@@ -392,8 +398,9 @@ final class ClusterMember {
     private func restoreRecoveredMessages() {
         for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
             let queue = node.queue(id: id)
-            let isHere = if let queue { isLedOrMirroredHere(queue) } else { false }
-            discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
+            // Restoring messages to a nil queue discards them.
+            let targetQueue: Queue? = if let queue, isLedOrMirroredHere(queue) { queue } else { nil }
+            discarded += node.store.restore(messages, to: targetQueue).discarded
         }
         recovered.removeAll()
     }

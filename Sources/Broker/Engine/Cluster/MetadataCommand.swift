@@ -7,8 +7,8 @@ enum MetadataCommand {
     case change(TopologyChange)
     /// Records that the proposing node has started, and removes its earlier transient queues. Once that node has
     /// applied this entry, it has caught up with everything that was committed before it started. The Raft leader fills
-    /// in `up`, the nodes that are up. One of them may take over a mirrored queue that the started node used to lead,
-    /// so that no messages are lost.
+    /// in `up` with the other nodes that are up, because a mirror on one of them may take over a queue that the started
+    /// node used to lead.
     case nodeStarted(up: [QueueHome], hasLostData: Bool)
     /// Records that this incarnation of a node and all earlier ones are gone. Their transient queues are removed, so
     /// the names can be declared again.
@@ -173,7 +173,7 @@ struct MetadataProposal {
     var number: UInt64
     var floor: UInt64
 
-    /// Encodes the proposal with an encoded command.
+    /// Returns this header followed by `command`, which is an encoded `MetadataCommand`.
     func encoded(_ command: [UInt8]) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.headerBytes + command.count)
@@ -184,7 +184,6 @@ struct MetadataProposal {
         bytes += command
         return bytes
     }
-
 }
 
 extension MetadataProposal {

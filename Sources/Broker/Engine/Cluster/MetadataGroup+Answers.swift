@@ -22,7 +22,7 @@ extension MetadataGroup {
         sendReadyAnswers()
     }
 
-    /// Answers a request that has changed nothing. It waits only for earlier answers, so that answers keep their order.
+    /// Answers a request that has changed nothing. The answer only waits for earlier answers, to keep their order.
     func sendAnswer(to origin: Origin, _ answer: NodeAnswer) {
         sendAnswer(to: origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
     }
@@ -48,8 +48,8 @@ extension MetadataGroup {
         }
     }
 
-    /// Once the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change.
-    /// Answers wait for such a node again after it has reported a new index.
+    /// If the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change. Such a
+    /// node is waited for again once it reports its applied index again.
     func stopWaitingForSlowPeers() {
         guard let oldestAnswer = pendingAnswers.first, oldestAnswer.deadline <= node.now.nanoseconds else { return }
         // order-free: each node is kept or dropped independently.

@@ -21,7 +21,7 @@ final class MetadataGroup: ReplicatedMachine {
         /// The id of the unused queue that the proposal deletes, if any. The proposal is dropped if the queue is used
         /// again.
         let unusedQueue: UInt64?
-        /// When to send it to the leader again, or nil if the current leader has not received it.
+        /// When to send the proposal again, in nanoseconds; nil if it has not been sent to the current leader yet.
         var retryAt: UInt64?
     }
 
@@ -71,7 +71,7 @@ final class MetadataGroup: ReplicatedMachine {
         node.replicas.add(replica)
     }
 
-    /// The Raft state machine of the group's member here.
+    /// The Raft state (term, role and log) of this node's member.
     var group: RaftGroup { replica.group }
 
     /// Restarts the member from its records in the journal; throws if they are incomplete.
@@ -92,8 +92,8 @@ final class MetadataGroup: ReplicatedMachine {
         if let (mark, bytes) = stored.snapshot { replica.snapshots = [(mark.position.index, bytes)] }
     }
 
-    /// Marks this node's member as having lost its data, after which it waits for the leader to replace it.
-    /// `areOthersLost` says that the members of the node's other groups may have lost data too.
+    /// Marks this node's member of the metadata group as having lost its data. It then waits for the leader to replace
+    /// it. Pass `areOthersLost` if the node's members of quorum queues may have lost data too.
     func markLost(areOthersLost: Bool) {
         join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
@@ -102,7 +102,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Replaces a lost member with a new, empty one, which has the identity that the leader has chosen.
     func begin(as member: MemberID) {
-        // `join` creates a new replica, so carry this flag over.
+        // `join` replaces `replica`, which must keep its record of whether the node's other Raft groups lost data.
         let areOthersLost = replica.areOthersLost
         join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
@@ -161,7 +161,8 @@ final class MetadataGroup: ReplicatedMachine {
     /// Whether the deletion of an unused queue is proposed and not applied yet.
     func isDeletionProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unusedQueue == queue } }
 
-    /// Adds a proposal to `outstanding`, from where it is sent to the leader. `Outstanding` explains the parameters.
+    /// Queues a proposal, which the next flush sends to the leader. `purpose` is for the error if it times out.
+    /// `unusedQueue` is the id of the expired queue that it deletes, if any.
     private func propose(
         _ command: MetadataCommand, from origin: Origin, purpose: String, unusedQueue: UInt64? = nil
     ) {
@@ -182,12 +183,13 @@ final class MetadataGroup: ReplicatedMachine {
         let floor = outstanding.first?.number ?? 0
         for position in outstanding.indices {
             if let retryAt = outstanding[position].retryAt, retryAt > now { continue }
-            let proposal = MetadataProposal(
+            let header = MetadataProposal(
                 node: configuration.node, incarnation: configuration.incarnation, number: outstanding[position].number,
-                floor: floor
-            ).encoded(outstanding[position].command)
+                floor: floor)
+            let proposal = header.encoded(outstanding[position].command)
             outstanding[position].retryAt = now + Limits.proposalRetryMilliseconds * 1_000_000
             if replica.isLeader {
+                // This node is the leader, so it appends the proposal as if another node had forwarded it.
                 receiveForwarded(proposal)
             } else {
                 node.cluster?.forward(proposal, to: leader.node)
@@ -212,12 +214,13 @@ final class MetadataGroup: ReplicatedMachine {
         try? replica.propose(withNodesUp(proposal))
     }
 
-    /// Adds the nodes that are up to a `nodeStarted` proposal.
+    /// Adds the nodes that are up to a `nodeStarted` proposal. Any other proposal is returned unchanged.
     private func withNodesUp(_ proposal: [UInt8]) -> [UInt8] {
-        guard let member = node.cluster,
-            let hasLostData = MetadataCommand.hasLostData(proposal.dropFirst(MetadataProposal.headerBytes)),
-            let header = proposal.withUnsafeBytes({ MetadataProposal($0) })
-        else { return proposal }
+        guard let member = node.cluster else { return proposal }
+        let command = proposal.dropFirst(MetadataProposal.headerBytes)
+        // Only a `nodeStarted` command has this flag.
+        guard let hasLostData = MetadataCommand.hasLostData(command) else { return proposal }
+        guard let header = proposal.withUnsafeBytes({ MetadataProposal($0) }) else { return proposal }
         var upHomes = (member.upHomes + [member.home]).filter { $0.node != header.node }
         // A mirror may take over from a node that has lost its data. But the mirror's node may have restarted and lost
         // its data too, so list only the nodes whose own `nodeStarted` has been applied.
@@ -225,8 +228,7 @@ final class MetadataGroup: ReplicatedMachine {
         return header.encoded(MetadataCommand.nodeStarted(up: upHomes, hasLostData: hasLostData).encoded())
     }
 
-    /// Fails the proposals that have waited too long. The error is a timeout, because their outcome is unknown.
-    /// Proposals with the origin `.node` never time out.
+    /// Fails the proposals that have waited too long. The error is a timeout, because they may still be applied.
     private func failTimedOutProposals() {
         guard !outstanding.isEmpty else { return }
         let now = node.now.nanoseconds
@@ -256,6 +258,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// The time at which a proposal times out, or nil if it never does. It times out sooner while there is no leader.
     private func deadline(of proposal: Outstanding) -> UInt64? {
+        // The node's own housekeeping, such as announcing its start, is retried until it succeeds.
         if case .node = proposal.origin { return nil }
         let usualDeadline = proposal.proposedAt + Limits.proposalMilliseconds * 1_000_000
         guard replica.group.leader == nil else { return usualDeadline }
@@ -350,7 +353,8 @@ final class MetadataGroup: ReplicatedMachine {
             return .done
         case .nodeDown(let home):
             node.mirrorsEnded(on: home, at: index)
-            node.removeTransientQueues(of: home.node, before: home.incarnation &+ 1)
+            let nextIncarnation = home.incarnation &+ 1
+            node.removeTransientQueues(of: home.node, before: nextIncarnation)
             return .done
         case .mirrors(let changes):
             for change in changes { node.apply(change, at: index) }
@@ -366,8 +370,8 @@ final class MetadataGroup: ReplicatedMachine {
         if replica.isLeader { replica.promoteLearners() }
     }
 
-    /// Records the change on the timeline, has the placement of mirrors checked, and sends the outstanding proposals
-    /// again, because the old leader may have lost them.
+    /// Records the new leader on the timeline, and schedules a review of where mirrors are placed. The outstanding
+    /// proposals are sent again, because the old leader may have lost them.
     func leaderChanged() {
         if replica.group.leader == nil { leaderlessSince = node.now.nanoseconds }
         recordLeaderChange(to: replica.group.leader, term: replica.group.term)
@@ -383,7 +387,8 @@ final class MetadataGroup: ReplicatedMachine {
         return entryCount > UInt64(configuration.snapshotEntries) && hasAppliedSinceSnapshot
     }
 
-    /// A quarter of a full log is kept after a snapshot, so that a slightly slow member does not need the snapshot.
+    /// The number of log entries that are kept after a snapshot. A member that lags only slightly can catch up from
+    /// them without the snapshot.
     var entriesKept: UInt64 { UInt64(configuration.snapshotEntries / 4) }
     var snapshotBytes: Int { replica.snapshots.last?.bytes.count ?? 0 }
 
@@ -400,7 +405,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
         try restore(snapshot)
-        // The snapshot may contain the start of a node whose mirrors can now take over.
+        // The snapshot may show that a node has started, in which case its mirrors can now be promoted.
         node.cluster?.mirrors.scheduleReview()
         failProposalsInSnapshot()
     }

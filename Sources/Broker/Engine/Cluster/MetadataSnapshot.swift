@@ -172,8 +172,8 @@ extension Node {
         for (index, change) in snapshot.changes {
             _ = apply(change, index: index)
         }
-        // Move to the snapshot's index first, because the mirror sessions that begin below carry the current index. A
-        // mirror handles a session only once it has applied that index too.
+        // Set the topology's index before the mirrors are updated below. That may begin sessions with mirrors, and each
+        // session carries the current index, which the mirror must have applied before it handles the session.
         topology.move(to: snapshot.index)
         // order-free: `mirrorings` is an array.
         for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
@@ -225,8 +225,8 @@ extension Node {
         }
     }
 
-    /// Forgets which exchanges were deleted with their last binding. Only a single node journals these deletions. In a
-    /// cluster, replaying the log repeats them.
+    /// Empties each vhost's list of auto-delete exchanges that were deleted with their last binding. A single node
+    /// journals that list. A cluster does not need it, because replaying the metadata log repeats the deletions.
     func clearDeletedExchanges() {
         // order-free: every list is emptied.
         for host in topology.virtualHosts.values where !host.deletedExchanges.isEmpty { host.deletedExchanges = [] }

@@ -43,7 +43,7 @@ extension Node {
     /// The node's number in the cluster, from 1.
     var number: UInt32 { configuration.cluster?.node ?? 1 }
 
-    /// The wall clock, in milliseconds since 1970 as far as the node knows it.
+    /// The wall clock time in milliseconds since 1970, derived from the node's own clock.
     var wallMilliseconds: UInt64 { (now.nanoseconds &+ configuration.clockOffset) / 1_000_000 }
 
     /// Converts a wall clock time, in milliseconds since 1970, to nanoseconds on the node's own clock. A time outside
@@ -73,9 +73,9 @@ extension Node {
             connection.fail(.brokerStops)
             noteDirty(connection)
         }
-        let (requests, proposals) = work.removeControlRequests()
-        for number in requests { answerControl(number, .failed(.lostMajority(configuration.name))) }
-        for number in proposals { answerControl(number, .failed(.notServing(configuration.name))) }
+        let (requestNumbers, proposalNumbers) = work.removeControlRequests()
+        for number in requestNumbers { answerControl(number, .failed(.lostMajority(configuration.name))) }
+        for number in proposalNumbers { answerControl(number, .failed(.notServing(configuration.name))) }
         wakeUnlessTicking()
     }
 

@@ -1,6 +1,5 @@
 /// The node that holds the messages of a queue. A transient queue is deleted when this incarnation of the node ends.
 struct QueueHome: Hashable, Sendable {
-    /// The number of the node.
     let node: UInt32
     /// Identifies one run of the node. It increases with every restart.
     let incarnation: UInt64

@@ -23,7 +23,8 @@ enum QueueLocator: String {
 
 extension ClusterMember {
     /// Chooses the node of a quorum queue's first leader (RabbitMQ, "Quorum Queues": queue leader location). By default
-    /// it is this node. With the locator "balanced", it is the member's node that is up and leads the fewest queues.
+    /// it is this node. With the locator "balanced", it is the node that leads the fewest queues, among those that are
+    /// up and have a member of the new queue.
     func firstLeader(of settings: QueueDefinition, in node: Node) -> QueueHome {
         guard settings.arguments[QuorumSettings.leaderLocator]?.text == "balanced" else { return home }
         var leaderCounts: [UInt32: Int] = [:]

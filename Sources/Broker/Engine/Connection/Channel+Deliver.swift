@@ -66,8 +66,9 @@ extension Channel {
         recordDelivery(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
     }
 
-    /// Delivers a message that came from a node which is now down. It is sent even if the outbound buffer is full,
-    /// because no node would deliver it later. It only waits for a long body that is being sent (AMQP 0-9-1 §4.2.6).
+    /// Delivers a message that was relayed by a node which has since gone down. No node would deliver it later, so it
+    /// is sent even if the outbound buffer is full. If a long body is being sent on this channel, the delivery is
+    /// queued behind it, because their frames must not be interleaved (AMQP 0-9-1 §4.2.6).
     func deliverLast(_ entry: QueueEntry, to consumer: Consumer) {
         guard sending == nil else { return lastDeliveries.append((entry, consumer, consumer.queue)) }
         deliver(entry, from: consumer.queue, to: consumer)
@@ -105,8 +106,8 @@ extension Channel {
         countUnacked(entry, from: queue, to: consumer, in: node)
         node.noteDelivered(entry, of: queue)
         var heldEntry = node.store.entryToHold(entry)
-        // Mark the delivery with this node's term as the queue's leader, so that it is recognised as stale after a
-        // change of leader.
+        // For a mirrored queue, mark the delivery with this node's current term as leader. After a change of leader the
+        // mark no longer matches, which shows that the delivery is stale.
         heldEntry.flags |= queue.termFlag
         unacked.append(
             UnackedDelivery(
@@ -118,7 +119,7 @@ extension Channel {
     /// Adds an unacknowledged delivery to the counts of its queue, its consumer and this channel.
     @inline(__always)
     private func countUnacked(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, in node: Node) {
-        // The queue's own counts leave out deliveries that another node has made.
+        // A delivery that was relayed from the queue's home on another node is counted separately.
         if !entry.isRelayed {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
@@ -135,7 +136,7 @@ extension Channel {
         }
     }
 
-    /// Answers `basic.get` with a message. A muted channel can send nothing more, so it puts the message back.
+    /// Answers `basic.get` with a message. If the channel may send nothing more (`isMuted`), the message is put back.
     func sendGetOK(_ entry: QueueEntry, from queue: Queue, noAck: Bool) {
         if isMuted { return queue.putBack(entry) }
         lastDeliveryTag &+= 1
@@ -194,8 +195,8 @@ extension Channel {
     }
 
     /// Sends as much of a body as fits into the outbound buffer now, and the rest in later ticks. The channel is
-    /// suspended until the body is sent and the buffer has room again. That also holds for an empty body, or a client
-    /// that never reads could fill the memory with replies.
+    /// suspended until the body is sent and the buffer has room again. It waits for room even after an empty body,
+    /// because otherwise a client that never reads could fill the memory with replies.
     private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
         node.store.memory.retain(record)
         sending = BodyCursor(record: record, shape: shape)

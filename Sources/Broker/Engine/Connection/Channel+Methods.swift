@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 internal import WarrenBasics
 
-/// Handling methods, and replying to them.
+/// Handles the AMQP methods that a client sends on a channel, and replies to them.
 extension Channel {
     /// Handles a method frame. `rest` begins with the frame, so that a publish can read the content frames behind it.
     /// Publishes and acks are frequent, so they are read without decoding a `Method`.
@@ -11,9 +11,10 @@ extension Channel {
     ) throws(ProtocolException) -> Int? {
         // No method may come between the frames of a message that is being published.
         guard assembly == nil else {
+            let isHeaderExpected = assembly?.header == nil
             throw ProtocolException(
                 .unexpectedFrame,
-                assembly?.header == nil
+                isHeaderExpected
                     ? "expected content header for class 60, got non content header frame instead"
                     : "expected content body, got non content body frame instead")
         }
@@ -147,10 +148,10 @@ extension Channel {
         }
         if transaction == nil {
             transaction = Transaction()
-            // Put this channel's existing relay channels to other nodes into transaction mode too, because
-            // `tx.commit-ok` waits for their commits.
+            // This channel may already reach queues on other nodes through relay channels. Put those into transaction
+            // mode too, because `tx.commit-ok` waits for their commits.
             for relay in connection.sortedRelays where relay.existingChannel(for: reference) != nil {
-                // Asking for the relay's channel gives it this channel's mode.
+                // Looking up the relay channel has the side effect of switching it to this channel's mode.
                 _ = relay.channel(for: self)
             }
         }
@@ -196,8 +197,8 @@ extension Channel {
             limitChannel(to: Int(qos.prefetchCount))
         } else {
             prefetch = Int(qos.prefetchCount)
-            // As in RabbitMQ 3.10, a limit per consumer lifts the channel-wide limit. A relay is exempt, because it
-            // sends `basic.qos` before each consumer only to set that consumer's limit.
+            // As in RabbitMQ 3.10, setting a limit per consumer lifts the channel-wide limit. This does not apply to a
+            // relay from another node, which sends `basic.qos` before each consumer only to set that consumer's limit.
             if channelPrefetch > 0, !connection.isRelay { limitChannel(to: 0) }
         }
         connection.send(BasicQosOK(), on: number)
@@ -231,9 +232,10 @@ extension Channel {
     /// method on this channel was `basic.publish`.
     private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
         if let consumer = consumer(cancel.consumerTag) {
-            if let relayed = consumer.queue.relayed, relayed.cancel(consumer) {
-                // The queue is on another node. Wait, because deliveries in flight must reach the client before
-                // `basic.cancel-ok`.
+            // If the queue is on another node, forward the cancellation there.
+            let awaitsHomeNode = consumer.queue.relayed?.cancel(consumer) ?? false
+            if awaitsHomeNode {
+                // Deliveries in flight from that node must reach the client before `basic.cancel-ok`.
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return
             }
@@ -263,8 +265,8 @@ extension Channel {
         sendCancelNotices()
     }
 
-    /// Sends `basic.cancel` for consumers whose queues were deleted, unless a long body is going out: no other frame of
-    /// the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
+    /// Sends `basic.cancel` for the consumers whose queues were deleted. This waits while a long body is being sent,
+    /// because no other frame of the channel may come between the frames of a message (AMQP 0-9-1 §4.2.6).
     func sendCancelNotices() {
         guard sending == nil else { return }
         for tag in cancelNotices { connection.send(BasicCancel(consumerTag: tag, noWait: true), on: number) }
@@ -298,7 +300,8 @@ extension Channel {
             if let consumer = consumer(cancel.consumerTag) { stop(consumer) }
             if !noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
         case (_, .moved):
-            // Only a relay gets this answer. The queue has moved or is being deleted, so the client's node must retry.
+            // Only a relay from another node gets this answer. The queue has moved or is being deleted, so that node
+            // must retry.
             var tag = ""
             if case .basicConsume(let consume) = method { tag = consume.consumerTag }
             connection.send(RelayMoved(consumerTag: tag), on: number)
@@ -319,8 +322,8 @@ extension Channel {
         }
     }
 
-    /// Answers `basic.consume` and starts the consumer, unless it or its queue ended while a long body delayed the
-    /// answer.
+    /// Answers `basic.consume` and starts the consumer. The answer may have waited behind a long body. If the queue was
+    /// deleted or the consumer was cancelled meanwhile, the client is told that instead.
     private func start(_ consumer: Consumer, of queue: Queue, noWait: Bool) {
         guard !queue.isDeleted else { return fail(.noQueue(queue.name, queue.virtualHost.name)) }
         guard !consumer.isCancelled else {
@@ -350,7 +353,8 @@ extension Channel {
         of queue: String, _ key: String, _ arguments: FieldTable
     ) throws(ProtocolException) -> Binding {
         let name = try resolveQueueName(queue)
-        let routingKey = key.isEmpty && queue.isEmpty ? name : key
+        let usesQueueNameAsKey = key.isEmpty && queue.isEmpty
+        let routingKey = usesQueueNameAsKey ? name : key
         return Binding(destination: .queue(name), routingKey: Array(routingKey.utf8), arguments: arguments)
     }
 

@@ -28,8 +28,8 @@ extension Channel {
         }
     }
 
-    /// Whether `settleAll` runs for `basic.recover` (`answered`), for `basic.recover-async` (`silent`), or for neither.
-    /// A recover is never part of a transaction.
+    /// Whether deliveries are being requeued by `basic.recover`, which is `answered`, by `basic.recover-async`, which
+    /// is `silent`, or by neither. A recover is never part of a transaction.
     enum Recovery {
         case none, answered, silent
     }
@@ -69,7 +69,8 @@ extension Channel {
     }
 
     /// Called when a settlement had no effect because the queue's leader was lost or has changed. If a commit is in
-    /// progress, it is marked as incomplete. A lost requeue does not count, because the message was to go back anyway.
+    /// progress, it is marked as incomplete. That is not needed for a requeue, because the message goes back to its
+    /// queue anyway.
     private func noteLostSettlement(_ settlement: Settlement) {
         if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
     }
@@ -122,7 +123,8 @@ extension Channel {
     /// timeout).
     func checkDeliveryAcks(timeout milliseconds: UInt64) {
         guard phase == .open, let oldest = unacked.oldest else { return }
-        let ageSeconds = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) &- oldest.deliveredAt
+        let nowSeconds = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)
+        let ageSeconds = nowSeconds &- oldest.deliveredAt
         guard UInt64(ageSeconds) * 1000 > milliseconds else { return }
         // No method has caused this error, so `channel.close` must not name one.
         currentMethod = nil
@@ -135,7 +137,8 @@ extension Channel {
 
     // MARK: Channel-wide prefetch
 
-    /// Limits what all consumers of the channel may hold together; 0 lifts the limit (RabbitMQ, "Consumer Prefetch").
+    /// Sets the most unacknowledged deliveries that all consumers of the channel may have together; 0 lifts the limit
+    /// (RabbitMQ, "Consumer Prefetch").
     func limitChannel(to count: Int) {
         channelPrefetch = count
         for relay in connection.sortedRelays {

@@ -19,8 +19,8 @@ final class Channel {
 
     @exclusivity(unchecked) private(set) var phase = Phase.open
     @exclusivity(unchecked) var waiting: Waiting?
-    /// Bind methods that have been applied and whose replies wait for the disk. The client may send more binds
-    /// meanwhile.
+    /// The `queue.bind` and `exchange.bind` requests that have been applied, and whose replies wait for the disk. The
+    /// channel may handle further binds meanwhile.
     @exclusivity(unchecked) private var unansweredBinds = Deque<Method>()
     /// Answers from the node that arrived while a large message body was being sent. They are handled afterwards.
     private var heldAnswers = Deque<NodeAnswer>()
@@ -55,13 +55,14 @@ final class Channel {
     var samples = CounterSamples(MessageCounters())
 
     @exclusivity(unchecked) var isConfirming = false
-    /// The channel's number in `Node.publishers`; 0 until one of its messages waits for the disk.
+    /// The number by which the node finds this channel to confirm a stored message (see `Node.publishers`); 0 until a
+    /// publish first has to wait for the disk.
     @exclusivity(unchecked) var publisher: UInt64 = 0
     /// The open transaction; nil unless the channel is in transaction mode.
     @exclusivity(unchecked) var transaction: Transaction?
     /// The reply to a method that took several ticks and finished while a long body was being sent.
     private var heldReply: LateReply?
-    /// A commit that waits until the long body of a returned message has gone out.
+    /// A commit that is paused while the long body of a `basic.return` is being sent.
     var heldCommit: TransactionEnd?
     /// The `channel.close` to send once the long body that is going out is complete.
     private var heldClose: ChannelClose?
@@ -70,8 +71,8 @@ final class Channel {
     @exclusivity(unchecked) var assembly: PublishAssembly?
     @exclusivity(unchecked) var lastRoute: CachedRoute?
     @exclusivity(unchecked) var sending: BodyCursor?
-    /// Deliveries from a node that has gone down, which wait until a long body has been sent. Each entry retains its
-    /// queue, because the queue may be deleted before the delivery is sent.
+    /// Deliveries that were relayed by a node which has since gone down, and that wait behind a long body. Each retains
+    /// its queue, because the queue may be deleted before the delivery is sent.
     var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: Queue)] = []
     /// The tags of consumers whose queues were deleted while a long body was going out. The client is sent a
     /// `basic.cancel` for each afterwards.
@@ -121,22 +122,25 @@ final class Channel {
         sending == nil && phase == .open && connection.hasRoom && !connection.isCloseAsked
     }
 
-    /// Whether a delivery may be written now and the outbound buffer holds fewer than `bytes` bytes. Queues that
-    /// deliver early in a tick use this, so that they leave room for this node's classic queues, which deliver later.
+    /// Like `canTakeDelivery`, but also requires the outbound buffer to hold fewer than `bytes` bytes. Quorum queues
+    /// and relays deliver first in a tick, and use this to leave room for this node's classic queues.
     func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
 
     /// Whether the channel may send nothing more, because a message body was cut off when the client closed the
     /// connection.
     private(set) var isMuted = false
 
-    /// Whether the channel waits for an answer or holds frames back.
+    /// Whether the channel is open and has work left, which delays a `connection.close` from the client.
     var isBusy: Bool {
         guard phase == .open else { return false }
         return isAwaitingAnswer || holdsFrames
     }
 
-    /// Whether the channel has held-back frames that it must still handle.
-    var holdsFrames: Bool { phase == .open && handledBytes < heldFrames.count }
+    /// Whether the channel is open and has held-back frames that it must still handle.
+    var holdsFrames: Bool { phase == .open && hasUnhandledFrames }
+
+    @inline(__always)
+    private var hasUnhandledFrames: Bool { handledBytes < heldFrames.count }
 
     /// Whether a request of this channel has not been answered yet.
     var isAwaitingAnswer: Bool { waiting != nil || !unansweredBinds.isEmpty }
@@ -145,7 +149,7 @@ final class Channel {
     /// incoming frames that were held back.
     func finishBeforeClose() {
         if let sending {
-            // The content stays unfinished: no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
+            // The message stays incomplete, so no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
             isMuted = true
             node.store.release(sending.record)
             self.sending = nil
@@ -163,7 +167,7 @@ final class Channel {
     /// - Throws: An exception that closes the connection. One that only closes the channel is handled here.
     func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
         // A frame must not overtake earlier ones that are still held back.
-        if !mayHandle(frame) || handledBytes < heldFrames.count { return holdBack(frame, rest) }
+        if !mayHandle(frame) || hasUnhandledFrames { return holdBack(frame, rest) }
         return try handle(frame, rest)
     }
 
@@ -175,7 +179,8 @@ final class Channel {
         return id == QueueBind.id || id == ExchangeBind.id
     }
 
-    /// Handles a frame whose turn has come. The parameters, the result and the errors are those of `receive`.
+    /// Handles a frame that is not, or no longer, held back. `rest` begins with the frame. Returns how many bytes of
+    /// `rest` were used, or nil if the frame must be offered again later.
     private func handle(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
         guard phase == .open else {
             try receiveWhileClosing(frame)
@@ -226,7 +231,7 @@ final class Channel {
         guard !isReplaying else { return }
         isReplaying = true
         defer { isReplaying = false }
-        while handledBytes < heldFrames.count, !isSuspended, phase != .ended {
+        while hasUnhandledFrames, !isSuspended, phase != .ended {
             let rest = UnsafeRawBufferPointer(rebasing: heldFrames.bytes[handledBytes...])
             do throws(ProtocolException) {
                 // Parsing cannot fail, because the frames were complete and valid when they were held back.
@@ -281,7 +286,8 @@ final class Channel {
         )
     }
 
-    /// Ignores all frames except `channel.close-ok`, and a `channel.close` that has crossed the broker's own.
+    /// Handles a frame after the broker has sent `channel.close`. Only `channel.close-ok` has an effect, and a
+    /// `channel.close` that the client sent at the same time.
     private func receiveWhileClosing(_ frame: ParsedFrame) throws(ProtocolException) {
         guard frame.type == .method, let method = try? Method.decode(frame.payload) else { return }
         switch method {
@@ -297,8 +303,8 @@ final class Channel {
 
     // MARK: Waiting
 
-    /// Asks the node for something and suspends the channel until the answer. Closes the channel instead if its user
-    /// may not ask for that.
+    /// Submits a request to the node, and suspends the channel until the answer arrives. If the user lacks the
+    /// permission for the request, this closes the channel instead.
     func ask(_ request: NodeRequest, for method: Method, noWait: Bool) {
         do throws(ProtocolException) {
             if !connection.isRelay { try connection.rights.check(request) }
@@ -322,7 +328,8 @@ final class Channel {
     func answered(_ answer: NodeAnswer) {
         guard sending == nil else {
             heldAnswers.append(answer)
-            // The message has left its queue but has not reached the client, and the queue must keep count of it.
+            // The message of a `basic.get` has left its queue but has not reached the client, so the queue must keep
+            // count of it.
             if case .got(_, let queue) = answer { queue.pendingGets += 1 }
             return
         }
@@ -348,8 +355,8 @@ final class Channel {
         return (method, isNoWait)
     }
 
-    /// Answers now, or after the long body that is going out: no other frame of the channel may come between those of a
-    /// content (AMQP 0-9-1 §4.2.6).
+    /// Sends a reply now, or after the long body that is being sent. No other frame of the channel may come between the
+    /// frames of a message (AMQP 0-9-1 §4.2.6).
     func sendLateReply(_ reply: LateReply) {
         guard sending == nil else {
             heldReply = reply
@@ -390,8 +397,8 @@ final class Channel {
         for consumer in consumers.all { consumer.queue.resume(consumer) }
     }
 
-    /// Sends the deliveries from a node that is down, which have waited for a long body. If one of them has a long body
-    /// too, `deliverLast` puts the rest back into `lastDeliveries`.
+    /// Sends the deliveries in `lastDeliveries`, which have waited for a long body to end. If one of them has a long
+    /// body too, `deliverLast` queues the rest again.
     private func sendLastDeliveries() {
         let deliveries = lastDeliveries
         lastDeliveries = []
@@ -460,7 +467,7 @@ final class Channel {
         let close = ChannelClose(
             replyCode: exception.code.rawValue, replyText: exception.text,
             classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
-        // No other frame of the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
+        // `channel.close` must not come between the frames of a message that is being sent (AMQP 0-9-1 §4.2.6).
         if sending == nil { sendClose(close) } else { heldClose = close }
         // If the client has asked to close the connection, this channel may have been the last one delaying that.
         connection.finishCloseIfIdle()
@@ -468,8 +475,8 @@ final class Channel {
 
     private func sendClose(_ close: ChannelClose) {
         connection.send(close, on: number)
-        // The channel may have been suspended. Handle its held frames, or `channel.close-ok` waits behind them.
-        if handledBytes < heldFrames.count { handleHeldFrames() }
+        // Work through any held-back frames now, because the client's `channel.close-ok` would wait behind them.
+        if hasUnhandledFrames { handleHeldFrames() }
     }
 
     /// Ends the channel because the client or the connection has closed it.
@@ -484,7 +491,8 @@ final class Channel {
         if !isReplaying { dropHeldFrames() }
     }
 
-    /// Adds the channel's publishes to the node's totals, which from now on no longer read them from the channel.
+    /// Marks the channel as ended. Its count of publishes in confirm mode is handed to the node, so that the node's
+    /// total does not fall.
     private func markEnded() {
         phase = .ended
         if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
@@ -500,12 +508,13 @@ final class Channel {
         abandonTransaction()
         unansweredBinds.removeAll()
         releaseUnsentMessages()
-        // Forward an unfinished multiple ack or nack before the relays end, or the other nodes requeue its messages.
+        // An ack or nack with `multiple` may be only partly applied. Forward the rest before the relays end, or the
+        // other nodes would requeue those messages.
         settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {
             for relay in connection.sortedRelays {
-                if let runningCommit, runningCommit.keep(relay) { continue }
-                relay.end(reference)
+                let isKeptForCommit = runningCommit?.keep(relay) ?? false
+                if !isKeptForCommit { relay.end(reference) }
             }
         }
         runningCommit?.channelEnds(unacked, in: node)

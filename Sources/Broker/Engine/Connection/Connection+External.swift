@@ -5,9 +5,9 @@ internal import WarrenAuth
 extension Connection {
     static let external = "EXTERNAL"
 
-    /// The mechanisms that `connection.start` offers. Unlike RabbitMQ's plugin, this offers EXTERNAL only if the
-    /// client's certificate names a user. Otherwise py-amqp (and so Celery) would choose EXTERNAL over its password and
-    /// be refused.
+    /// The SASL mechanisms that `connection.start` offers. Unlike RabbitMQ's plugin, this offers EXTERNAL only if the
+    /// client's certificate names a user. Otherwise py-amqp (and so Celery) would try EXTERNAL instead of its password,
+    /// and be refused.
     var mechanisms: String { tls?.user == nil ? "PLAIN AMQPLAIN" : "PLAIN AMQPLAIN \(Self.external)" }
 
     /// Logs in the user that the certificate names. The client's response is ignored, as in RabbitMQ.

@@ -87,7 +87,7 @@ extension Connection {
         case .connectionCloseOK: close()
         case .connectionClose:
             send(ConnectionCloseOK(), on: 0)
-            closesLeft -= 1
+            repeatedClosesToAnswer -= 1
         default: break
         }
         return frame.byteCount
@@ -187,9 +187,10 @@ extension Connection {
     /// Ends the connection, and tells the client why if the handshake has got far enough for that. `method` is the
     /// method that caused the error, if any.
     func fail(_ exception: ProtocolException, method: MethodID? = nil) {
-        closesLeft = 0
+        repeatedClosesToAnswer = 0
         // A refused login has been logged already.
-        if refusal == nil { reportClose(exception.text) }
+        let isRefusedLogin = refusal != nil
+        if !isRefusedLogin { reportClose(exception.text) }
         let reason = ConnectionClose(
             replyCode: exception.code.rawValue, replyText: exception.text,
             classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
@@ -222,9 +223,9 @@ extension Connection {
         switch error {
         case .tooLarge(let size):
             // Each frame has a 7-byte header and a 1-byte end marker around its payload.
+            let maxPayloadBytes = max(Int(frameMax) - 8, 0)
             return ProtocolException(
-                .frameError,
-                "type \(bytes[0]), all octets = <<>>: {frame_too_large,\(size),\(max(Int(frameMax) - 8, 0))}")
+                .frameError, "type \(bytes[0]), all octets = <<>>: {frame_too_large,\(size),\(maxPayloadBytes)}")
         case .unknownType(let type):
             return ProtocolException(.frameError, "type \(type), unknown frame type")
         case .badEnd(let marker):
@@ -268,6 +269,7 @@ extension Connection {
 
     /// Closes a connection that takes too long to open or to close. Returns when to check again; nil if closed.
     private func checkHandshakeTimeout(at now: Instant) -> Instant? {
+        // `fail` sets `lastReceived` when it sends `connection.close`, so the time limit for closing starts there.
         let waitingSince = phase == .closing ? max(connectedAt, lastReceived) : connectedAt
         let deadline = waitingSince.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         if now >= deadline {
@@ -300,7 +302,6 @@ extension Connection {
     }
 }
 
-/// The user and the password of a login.
 struct LoginCredentials {
     let user: String
     let password: [UInt8]

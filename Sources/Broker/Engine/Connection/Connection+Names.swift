@@ -4,10 +4,8 @@ extension Connection {
     /// process has no server address, so its name is `peer` followed by the connection's id.
     var name: String { local.isEmpty ? "\(peer) #\(id.rawValue)" : "\(peer) -> \(local)" }
 
-    /// The client's address.
     var peerHost: String? { peer.lastIndex(of: ":").map { String(peer[..<$0]) } }
 
-    /// The client's port.
     var peerPort: Int? {
         guard let colon = peer.lastIndex(of: ":") else { return nil }
         return Int(peer[peer.index(after: colon)...])

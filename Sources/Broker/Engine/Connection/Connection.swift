@@ -40,7 +40,8 @@ package final class Connection {
     @exclusivity(unchecked) var virtualHost: VirtualHost
     var clientProperties = FieldTable()
 
-    /// The number of publishes since `takePublishesInRow`, or nil if other methods arrived too.
+    /// The number of publishes since the transport last called `takePublishesInRow`. It is nil if the client has also
+    /// sent other methods, or has used more than one channel.
     @exclusivity(unchecked) private var publishesInRow: UInt64? = 0
     /// The channel of the last method.
     @exclusivity(unchecked) private var lastChannel: UInt16 = 0
@@ -96,9 +97,9 @@ package final class Connection {
     @exclusivity(unchecked) private(set) var isCloseAsked = false
     /// The time at which the connection closes even if channels are still waiting for answers, which may never come.
     private(set) var closeDeadline: Instant?
-    /// How many more repeated `connection.close` methods will be answered. Some clients send one from each of their
-    /// threads, and RabbitMQ answers them all.
-    var closesLeft = 0
+    /// Some clients send a `connection.close` from each of their threads, and RabbitMQ answers them all. This counts
+    /// how many more will be answered.
+    var repeatedClosesToAnswer = 0
     /// Moves this connection's bytes. The reference is weak, so the transport's owner must retain it.
     package weak var transport: (any Transport)?
 
@@ -139,9 +140,7 @@ package final class Connection {
         var usedBytes = 0
         do throws(ProtocolException) {
             if phase == .awaitingProtocolHeader { usedBytes = try receiveProtocolHeader(bytes) }
-            // Frames are read once the protocol header is complete. A closed connection reads them only while it waits
-            // for the client to hang up, in order to answer a repeated `connection.close`.
-            while usedBytes < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
+            while usedBytes < bytes.count, readsFrames {
                 let rest = UnsafeRawBufferPointer(rebasing: bytes[usedBytes...])
                 guard let count = try receiveFrame(rest) else { break }
                 usedBytes += count
@@ -153,6 +152,14 @@ package final class Connection {
         if phase == .closed, !awaitsHangUp { usedBytes = bytes.count }
         node.noteDirty(self)
         return usedBytes
+    }
+
+    /// Frames are read once the protocol header is complete. A closed connection reads them only while it waits for the
+    /// client to hang up, in order to answer a repeated `connection.close`.
+    @inline(__always)
+    private var readsFrames: Bool {
+        guard phase != .awaitingProtocolHeader else { return false }
+        return phase != .closed || awaitsHangUp
     }
 
     /// Handles the frame at the start of `bytes`. Returns how many bytes were used, or nil if the frame is incomplete
@@ -236,12 +243,13 @@ package final class Connection {
     package var isFinished: Bool { phase == .closed }
 
     /// Whether the socket of a finished connection should stay open until the client closes it.
-    package var awaitsHangUp: Bool { closesLeft > 0 }
+    package var awaitsHangUp: Bool { repeatedClosesToAnswer > 0 }
 
     /// Whether bytes should be read from the client at all.
     package var wantsReading: Bool { !isReadingPaused }
 
-    /// Adds a method frame to the outbound buffer, unless its channel is muted (see `Channel.isMuted`).
+    /// Adds a method frame to the outbound buffer. The frame is dropped if a message body on its channel was cut off
+    /// when the client closed the connection, because no frame may follow such a body.
     @inline(__always)
     func send(_ method: some MethodPayload, on channel: UInt16) {
         if isCloseAsked, channel != 0, channels[channel]?.isMuted == true { return }
@@ -297,7 +305,7 @@ package final class Connection {
         guard !stalledRelays.isEmpty, hasRoom else { return }
         let waitingRelays = stalledRelays
         stalledRelays.removeAll()
-        // The first relay filled the buffer last time, so now it goes last.
+        // Move the first relay to the end, so that the same relay does not fill the buffer every time.
         for relay in waitingRelays.dropFirst() + waitingRelays.prefix(1) where !relay.isOver { relay.resume() }
     }
 
@@ -321,6 +329,7 @@ package final class Connection {
     /// that they hold back. Long bodies on their way to the client are cut off.
     func closeWhenIdle() {
         isCloseAsked = true
+        // A repeated `connection.close` does not extend the deadline.
         closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         for channel in sortedChannels { channel.finishBeforeClose() }
         finishCloseIfIdle()
@@ -339,7 +348,7 @@ package final class Connection {
         closeChannels()
         send(ConnectionCloseOK(), on: 0)
         close()
-        closesLeft = Limits.repeatedCloses
+        repeatedClosesToAnswer = Limits.repeatedCloses
     }
 
     /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues over one
@@ -388,7 +397,6 @@ package final class Connection {
         return channel
     }
 
-    /// Channels in the order of their numbers.
     var sortedChannels: [Channel] { channels.values.sorted { $0.number < $1.number } }
 
     /// The memory that all channels hold for work that only the client can finish, such as partly received messages and
@@ -437,8 +445,8 @@ extension Transport {
 // MARK: Reading
 
 extension Connection {
-    /// Whether the client has published all that it may between two of the node's memory checks. The first call after a
-    /// check resets the counts.
+    /// Whether the client has used up its allowance of publishes for the current interval between two memory checks.
+    /// The first call in a new interval resets the counts.
     @inline(__always)
     func hasPublishedItsShare(in node: Node) -> Bool {
         if memoryWindow != node.alarms.memoryWindow {
@@ -456,7 +464,8 @@ extension Connection {
         return publishesInRow
     }
 
-    /// Counts a method for `takePublishesInRow`. Any method other than a publish on the same channel ends the row.
+    /// Counts consecutive publishes on one channel, for `takePublishesInRow`. Any other method, or a change of channel,
+    /// sets the count to nil.
     @inline(__always)
     func noteMethod(isPublish: Bool, on channel: UInt16) {
         if isPublish, channel == lastChannel {
@@ -501,8 +510,8 @@ extension Connection {
 
     /// Resumes reading once the node has room for publishes again, and lets the channels handle their held-back frames.
     func resumePublishing() {
-        // A channel may have resumed reading already. The steps after this one are needed even then, because publishes
-        // may still be held back.
+        // Reading may have resumed already through `resumeReading`. The rest of this method is needed even then,
+        // because publishes may still be held back.
         if isReadingPaused {
             isReadingPaused = false
             // Nothing was read meanwhile, so the client does not count as silent.

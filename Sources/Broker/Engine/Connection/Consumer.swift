@@ -15,7 +15,7 @@ final class Consumer: Ranked {
     /// The maximum number of unacknowledged deliveries, or 0 for no limit (RabbitMQ, "Consumer Prefetch").
     let prefetch: Int
     @exclusivity(unchecked) var unacked = 0
-    /// The consumer's number in a quorum queue; 0 in a classic queue.
+    /// The id under which a quorum queue knows this consumer; 0 for a classic queue.
     var subscription: UInt64 = 0
     /// Whether the consumer is in its classic queue's `ConsumerRotation`.
     @exclusivity(unchecked) var isInRotation = false
@@ -24,7 +24,7 @@ final class Consumer: Ranked {
     @exclusivity(unchecked) var isStalled = false
     /// Whether the consumer has received a delivery since it last waited for room in the outbound buffer.
     @exclusivity(unchecked) var wasServed = false
-    /// The tag of its last delivery from a classic queue on this node; 0 before the first.
+    /// The delivery tag of the consumer's last message from a classic queue on this node; 0 before the first.
     @exclusivity(unchecked) var lastTag: UInt64 = 0
     /// The consumer's positions in the consumer lists of its queue and of its channel.
     var queuePosition = 0

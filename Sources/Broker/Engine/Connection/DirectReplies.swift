@@ -12,7 +12,7 @@ struct ReplyAddress: Equatable {
     let node: UInt32
     let id: UInt64
 
-    /// A new address on this node.
+    /// Creates an address on `node` with a random queue id.
     init(on node: Node) {
         self.node = node.number
         id = Self.idBits | UInt64(node.randomNumber(below: 1 << Self.randomBitCount))
@@ -20,7 +20,8 @@ struct ReplyAddress: Equatable {
 
     /// Creates an address from its parts. Returns nil if `id` is not the id of a reply queue.
     init?(node: UInt32, id: UInt64) {
-        guard id >> Self.randomBitCount == Self.idBits >> Self.randomBitCount else { return nil }
+        let highBits = id >> Self.randomBitCount
+        guard highBits == Self.idBits >> Self.randomBitCount else { return nil }
         self.node = node
         self.id = id
     }
@@ -72,6 +73,7 @@ extension Node {
         for address in publish.route.replies {
             guard let queue = replyQueue(at: address, in: publish.route.virtualHost) else { continue }
             if let relayed = queue.relayed {
+                // The reply queue is on another node. The reply is sent there without asking for a confirm.
                 relayed.notify(record, publish.message, to: [queue])
             } else {
                 waitingReplies.append(record, to: queue)
@@ -123,6 +125,6 @@ extension Queue {
         self.init(id: address.id, name: address.name, virtualHost: host, settings: settings, node: node)
     }
 
-    /// Whether it is the reply queue of a channel.
+    /// Whether this is the hidden queue that holds a channel's direct replies.
     var isForReplies: Bool { id & ReplyAddress.idBits == ReplyAddress.idBits }
 }

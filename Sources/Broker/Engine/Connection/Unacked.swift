@@ -6,7 +6,7 @@ struct UnackedDelivery: BitwiseCopyable {
     let queue: Unmanaged<Queue>
     /// The consumer it went to; nil after `basic.get`.
     let consumer: Unmanaged<Consumer>?
-    /// When it went out, in seconds on the node's clock.
+    /// When the delivery was sent, in seconds on the node's clock.
     let deliveredAt: UInt32
     var state = State.held
 
@@ -35,8 +35,9 @@ struct Unacked: ~Copyable {
         /// word, and slots 64 to 127 in the second.
         var bits: SIMD2<UInt64> = .zero
 
+        // In these three methods, `slot >> 6` selects the word of `bits`, and `slot & 63` the bit within that word.
         @inline(__always)
-        func isOccupied(_ slot: Int) -> Bool { bits[slot >> 6] >> UInt64(slot & 63) & 1 == 1 }
+        func isOccupied(_ slot: Int) -> Bool { (bits[slot >> 6] >> UInt64(slot & 63)) & 1 == 1 }
 
         @inline(__always)
         mutating func markOccupied(_ slot: Int) { bits[slot >> 6] |= 1 << UInt64(slot & 63) }
@@ -46,7 +47,7 @@ struct Unacked: ~Copyable {
     }
 
     /// A tag that is shifted right by this many bits gives the number of its block.
-    private static var shift: UInt64 { 7 }
+    private static var blockShift: UInt64 { 7 }
     private static var slotCount: Int { 128 }
     /// The number of freed blocks in `blocks` above which the array is compacted.
     private static var maxFreedBlocks: Int { 1024 }
@@ -80,7 +81,7 @@ struct Unacked: ~Copyable {
     /// Adds a delivery whose tag is higher than all before.
     @inline(__always)
     mutating func append(_ delivery: UnackedDelivery) {
-        let blockNumber = delivery.tag >> Self.shift
+        let blockNumber = delivery.tag >> Self.blockShift
         if blocks.isEmpty || blocks[blocks.count - 1].number != blockNumber || blocks[blocks.count - 1].slots == nil {
             addBlock(blockNumber)
         }
@@ -92,7 +93,7 @@ struct Unacked: ~Copyable {
         count &+= 1
     }
 
-    /// Takes out the delivery with `tag`, which must be in `state`; nil when there is none.
+    /// Removes and returns the delivery with `tag`; nil if there is no such delivery in `state`.
     @inline(__always)
     mutating func settle(_ tag: UInt64, from state: UnackedDelivery.State = .held) -> UnackedDelivery? {
         guard let (block, slot) = place(of: tag), let delivery = blocks[block].slots?[slot], delivery.state == state
@@ -121,16 +122,16 @@ struct Unacked: ~Copyable {
         heldAfter = min(heldAfter, tag - 1)
     }
 
-    /// Calls `change` for about `limit` unsettled deliveries after `tag`, and replaces a delivery's entry with the
-    /// result unless that is nil. Returns the tag to continue after, or nil at the end.
+    /// Visits the unsettled deliveries after `tag`, roughly `limit` of them at most. If `change` returns a queue entry
+    /// for a delivery, that entry replaces the old one. Returns the tag to continue after, or nil at the end.
     func update(
         after tag: UInt64, limit: Int, _ change: (UnackedDelivery, Queue) -> QueueEntry?
     ) -> UInt64? {
         var budget = limit
-        var block = max(first, lowerBound((tag + 1) >> Self.shift))
+        var block = max(first, lowerBound((tag + 1) >> Self.blockShift))
         while block < blocks.count {
             // When the budget is used up, return the last tag before this block.
-            guard budget > 0 else { return (blocks[block].number << Self.shift) - 1 }
+            guard budget > 0 else { return (blocks[block].number << Self.blockShift) - 1 }
             if let slots = blocks[block].slots {
                 for slot in 0..<Self.slotCount where blocks[block].isOccupied(slot) {
                     guard slots[slot].tag > tag else { continue }
@@ -146,7 +147,8 @@ struct Unacked: ~Copyable {
         return nil
     }
 
-    /// The entry of the delivery with `tag`, if it is not settled for good.
+    /// The queue entry of the delivery with `tag`, even if an uncommitted transaction has settled it; nil if there is
+    /// no such delivery.
     func entry(_ tag: UInt64) -> QueueEntry? {
         place(of: tag).flatMap { blocks[$0.block].slots?[$0.slot].entry }
     }
@@ -165,8 +167,9 @@ struct Unacked: ~Copyable {
     /// `segment`.
     func holds(_ tag: UInt64, _ name: MessageName, in segment: UInt64) -> Bool {
         guard let (block, slot) = place(of: tag), let delivery = blocks[block].slots?[slot] else { return false }
-        return delivery.entry.sequence == name.sequence
-            && delivery.queue.takeUnretainedValue().id == name.queue && delivery.entry.isJournaled(in: segment)
+        let isSameMessage =
+            delivery.entry.sequence == name.sequence && delivery.queue.takeUnretainedValue().id == name.queue
+        return isSameMessage && delivery.entry.isJournaled(in: segment)
     }
 
     /// Takes out the first delivery, whatever its state.
@@ -181,10 +184,10 @@ struct Unacked: ~Copyable {
     /// them.
     mutating func firstHeld(upTo limit: UInt64) -> UInt64? {
         guard count > 0, limit > heldAfter else { return nil }
-        var block = max(first, lowerBound((heldAfter + 1) >> Self.shift))
+        var block = max(first, lowerBound((heldAfter + 1) >> Self.blockShift))
         while block < blocks.count {
             if let slots = blocks[block].slots {
-                let firstTagOfBlock = blocks[block].number << Self.shift
+                let firstTagOfBlock = blocks[block].number << Self.blockShift
                 // The bitmap has two halves of 64 slots. Visit the set bits of each, lowest first.
                 for half in 0...1 {
                     var bits = blocks[block].bits[half]
@@ -205,7 +208,7 @@ struct Unacked: ~Copyable {
         return nil
     }
 
-    /// The oldest delivery that is not settled for good.
+    /// The oldest delivery, even if an uncommitted transaction has settled it.
     var oldest: UnackedDelivery? {
         guard let (block, slot) = oldestPlace else { return nil }
         return blocks[block].slots?[slot]
@@ -227,12 +230,12 @@ struct Unacked: ~Copyable {
     @inline(__always)
     private func place(of tag: UInt64) -> (block: Int, slot: Int)? {
         guard first < blocks.count else { return nil }
-        let number = tag >> Self.shift
-        // If the block numbers are consecutive, the index follows from the number. Otherwise, use a binary search.
+        let number = tag >> Self.blockShift
         var index = first
         let firstNumber = blocks[first].number
         guard number >= firstNumber else { return nil }
         if number != firstNumber {
+            // Guess the index, assuming that the block numbers are consecutive. Search only if the guess is wrong.
             let distance = number - firstNumber
             index = distance < UInt64(blocks.count - first) ? first + Int(distance) : blocks.count - 1
             if blocks[index].number != number { index = lowerBound(number) }
@@ -248,7 +251,9 @@ struct Unacked: ~Copyable {
     private var oldestPlace: (block: Int, slot: Int)? {
         guard count > 0 else { return nil }
         let bits = blocks[first].bits
-        return (first, bits[0] != 0 ? bits[0].trailingZeroBitCount : 64 + bits[1].trailingZeroBitCount)
+        // Find the lowest set bit in the two 64-bit words.
+        let lowestSlot = bits[0] != 0 ? bits[0].trailingZeroBitCount : 64 + bits[1].trailingZeroBitCount
+        return (first, lowestSlot)
     }
 
     /// The index of the first block at or after `first` whose number is at least `number`; `blocks.count` if there is

@@ -8,7 +8,8 @@ internal import WarrenJournal
 final class WaitingReplies {
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
-    /// For each reply queue's id, the last time that a reply arrived while the queue was empty.
+    /// For each reply queue's id, when its current backlog began: the last time that a reply arrived in the empty
+    /// queue.
     private var behindSince: [UInt64: Instant] = [:]
     /// An upper bound on the replies' memory: the last exact count plus everything that has arrived since.
     private var bytesAtMost = 0
@@ -22,7 +23,11 @@ final class WaitingReplies {
     /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
         // order-free: the result is sorted below.
-        let backlogs = behindSince.filter { queueID, _ in (node.queue(id: queueID)?.readyCount ?? 0) > 0 }
+        let backlogs = behindSince.filter { queueID, _ in
+            guard let queue = node.queue(id: queueID) else { return false }
+            return queue.readyCount > 0
+        }
+        // Sort by the time since which the queue has had a backlog, and then by the queue's id.
         let oldestFirst = backlogs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
         return oldestFirst.compactMap { queueID, _ in node.queue(id: queueID) }
     }

@@ -87,7 +87,7 @@ public final class EmbeddedConnection: Sendable {
         return stream
     }
 
-    /// Closes the connection.
+    /// Closes the connection. Unacknowledged deliveries are requeued, and calls that still wait fail.
     public func close() async {
         await withCheckedContinuation { continuation in
             loop.perform { [wire] node in

@@ -18,8 +18,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     private var publishes: [UInt64: Completion] = [:]
     private var lastPublish: UInt64 = 0
     private var firstUnconfirmed: UInt64 = 1
-    /// The sequence numbers of returned publishes, read from their message-id. Each of these publishes fails when its
-    /// confirm arrives.
+    /// The sequence numbers of the publishes that the broker has returned as unroutable. Each of these publishes fails
+    /// when its confirm arrives.
     private var returnedPublishes: Set<UInt64> = []
     private var consumers: [String: ConsumerStream] = [:]
     /// Consumers that wait for `basic.consume-ok`, oldest first.
@@ -136,7 +136,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             receiveFrames(received)
         }
         if connection.isFinished { failAll(.stopped) }
-        // Offer the node the bytes that it did not take earlier.
+        // Writing no new frames offers the node the bytes that it did not take earlier.
         if connection.wantsReading, !pendingBytes.isEmpty { write { _ in } }
     }
 
@@ -158,7 +158,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         case .header:
             guard let header = try? ContentHeader(decoding: frame.payload) else { return }
             content?.bodySize = Int(clamping: header.bodySize)
-            // Content that does not belong to a `basic.deliver` belongs to a `basic.return`.
+            // A returned message has no `basic.deliver`. Its message-id is the sequence number of its publish.
             if let content, content.deliver == nil, let number = header.properties.messageID.flatMap(UInt64.init) {
                 returnedPublishes.insert(number)
             }
@@ -236,8 +236,9 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     /// Completes the publish with `tag`, and with `multiple` all earlier ones too. A publish that was returned fails,
     /// whatever `result` is.
     private func completePublishes(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
-        let first = multiple ? firstUnconfirmed : tag
-        for number in first...max(tag, first) {
+        let firstNumber = multiple ? firstUnconfirmed : tag
+        let lastNumber = max(tag, firstNumber)
+        for number in firstNumber...lastNumber {
             let isReturned = returnedPublishes.remove(number) != nil
             let completed = publishes.removeValue(forKey: number)
             completed?(isReturned ? .failure(.returned) : result)

@@ -9,14 +9,16 @@ final class ChangeSequence {
         case request(NodeRequest, vhost: String)
     }
 
-    /// The remaining steps, by stage. A slice never spans two stages, because a step cannot depend on another step of
-    /// its slice: a cluster validates each request before the earlier ones have been applied.
+    /// The remaining steps, grouped into stages. A step may depend only on earlier stages, and each stage is finished
+    /// before the next begins. This matters in a cluster, which validates all requests of a batch before it has applied
+    /// any of them.
     private var stages: ArraySlice<ArraySlice<Step>>
     /// The user who requested the changes, for the log.
     private let user: String?
     /// The id of the control plane's request, which is answered when the sequence ends.
     private let request: UInt64
-    /// The id of the import, until the nodes have been told that it has ended.
+    /// Identifies the import of definitions. It is nil if this sequence is not an import, and once the nodes have been
+    /// told that the import has ended.
     private var importID: ImportID?
     /// When to remind the nodes next that the import is still running.
     private var remindAt = Instant(nanoseconds: 0)
@@ -34,7 +36,8 @@ final class ChangeSequence {
     }
 
     private init(_ stages: [[Step]], by user: String?, request: UInt64) {
-        self.stages = stages.filter { !$0.isEmpty }.map { $0[...] }[...]
+        let nonEmptyStages: [ArraySlice<Step>] = stages.filter { !$0.isEmpty }.map { ArraySlice($0) }
+        self.stages = ArraySlice(nonEmptyStages)
         self.user = user
         self.request = request
     }

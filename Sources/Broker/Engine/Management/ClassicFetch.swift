@@ -46,7 +46,8 @@ final class ClassicFetch {
 
     /// Reads the first batch of messages now, and any others in later ticks.
     private func fetchAll(in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void) {
-        if fetchSome(in: node) { return completed(.success(messages)) }
+        let isComplete = fetchSome(in: node)
+        if isComplete { return completed(.success(messages)) }
         node.scheduleTask(
             .control { [self] node in
                 guard fetchSome(in: node) else { return false }
@@ -63,9 +64,10 @@ final class ClassicFetch {
         let mustStop = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || !queue.isLocal
         while !mustStop, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = classic.popFirst() else {
-                // If messages are ready, try again in the next tick: the next one is still being read from the journal,
-                // or expired messages used up this tick's budget. But do not wait for a new mirror to synchronise,
-                // because that may itself be waiting for the messages held here.
+                // The queue gave no message although it may have some: the next one is still being read from the
+                // journal, or expired messages used up this tick's budget. Then try again in the next tick. Give up if
+                // the queue holds its messages back while a new mirror synchronises, because that mirror may be waiting
+                // for the messages that this fetch has taken.
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }
@@ -122,7 +124,8 @@ extension Node {
         guard shape.isChunked else { return true }
         let wantedBytes = min(shape.bodyBytes, limit ?? shape.bodyBytes)
         for index in 0..<MessageRecord.chunkCount(wantedBytes) {
-            guard store.bodies.chunkMemory(index, of: entry.record, shape, ready: { _ in }) != nil else { return false }
+            let chunkInMemory = store.bodies.chunkMemory(index, of: entry.record, shape, ready: { _ in })
+            if chunkInMemory == nil { return false }
         }
         return true
     }

@@ -4,7 +4,6 @@ package import WarrenManagementModel
 package protocol ClusterAccess: FaultInjecting, TimelineRecording {
     /// All nodes in the cluster's order, with their current state.
     var members: [ClusterMemberAccess] { get }
-    /// Whether fault injection is allowed.
     var injectsFaults: Bool { get }
 }
 
@@ -12,14 +11,13 @@ package protocol ClusterAccess: FaultInjecting, TimelineRecording {
 package struct ClusterMemberAccess: Sendable {
     package let name: String
     package let loop: any NodeLoop
-    /// Whether it runs and answers.
+    /// Whether the node is running and answers requests.
     package let isReachable: Bool
     /// Whether the node is reachable and its metadata has caught up since it started.
     package let knowsObjects: Bool
     /// Where clients connect; empty while the node's port is closed.
     package let listeners: [Listener]
 
-    /// Describes a node's current state.
     package init(name: String, loop: any NodeLoop, isReachable: Bool, knowsObjects: Bool, listeners: [Listener]) {
         self.name = name
         self.loop = loop

@@ -26,8 +26,8 @@ struct DefinitionsImport {
         case early
         /// After the bindings, because the policy may route messages through them.
         case late
-        /// After the other policies, because this policy stops matching some queues, and another policy may take those
-        /// over.
+        /// After the other policies, because this policy replaces one of the same name and no longer matches its
+        /// queues. The policies that those queues get instead must be in place first.
         case last
     }
 
@@ -38,8 +38,8 @@ struct DefinitionsImport {
     /// The exchanges and queues that are not there yet.
     private var declarations: [Step] = []
     private var bindings: [Step] = []
-    /// Limits and default queue types. They come last, because the definitions may contain queues that were declared
-    /// before these were set.
+    /// The vhosts' limits and default queue types. They are applied last, so that they do not affect the imported
+    /// queues, which may have been declared before they were set.
     private var lastChanges: [TopologyChange] = []
     /// The vhost that everything goes into; nil if each item names its own.
     private let target: String?
@@ -142,7 +142,8 @@ struct DefinitionsImport {
             if !copy.has(vhost: vhost.name) {
                 firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
             }
-            // RabbitMQ 3.10 writes only the names of vhosts, and importing those must not remove a description.
+            // Skip a vhost that has only a name. RabbitMQ 3.10 exports all vhosts like that, and importing one must not
+            // remove its description.
             if !vhost.isPlain { lastChanges.append(.setSetting(setting)) }
         case .vhostLimit: lastChanges.append(.setSetting(setting))
         case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
@@ -201,7 +202,6 @@ struct DefinitionsImport {
         add(.setPolicy(virtualHost: info.vhost, checkedPolicy), of: checkedPolicy, in: info.vhost)
     }
 
-    /// Adds the change that sets a policy.
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
         let phase = phase(of: policy, in: vhost)
         policies.append((change, policy, phase))
@@ -212,9 +212,10 @@ struct DefinitionsImport {
         let existingQueues = vhosts[vhost]?.existingQueues ?? []
         var budget = Pattern.Budget()
         let pattern = try? Pattern(policy.pattern)
-        // If the matching limit is reached, assume that the pattern matches.
-        let matchesExistingQueue = existingQueues.contains {
-            (try? pattern?.matches($0.name, budget: &budget)) != false
+        // If matching takes too many steps and throws, assume that the pattern matches.
+        let matchesExistingQueue = existingQueues.contains { queue in
+            let isMatch: Bool? = try? pattern?.matches(queue.name, budget: &budget)
+            return isMatch ?? true
         }
         func hasPolicyOfSameName(_ queue: QueueInfo) -> Bool {
             queue.policy.exact == policy.name.exact || queue.operatorPolicy.exact == policy.name.exact
@@ -223,6 +224,7 @@ struct DefinitionsImport {
             let onlyAffectsPlacement = policy.definition.pairs.allSatisfy {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
             }
+            // Other settings, such as limits, may dead-letter messages, so they must wait until the bindings exist.
             return onlyAffectsPlacement ? .early : .late
         }
         // The policy replaces one of the same name, but no longer matches that policy's queues.
@@ -292,7 +294,8 @@ struct DefinitionsImport {
         guard let kind = vhosts[vhost]?.exchanges[info.source] else {
             throw .notFound(EmbeddedEndpoint.title(exchange: info.source, vhost))
         }
-        guard try checkDestination(of: newBinding, in: vhost, about: item) else { return }
+        let shouldBind = try checkDestination(of: newBinding, in: vhost, about: item)
+        guard shouldBind else { return }
         do throws(ProtocolException) {
             if kind == .headers { try HeadersMatch.check(newBinding.arguments) }
         } catch {

@@ -25,7 +25,7 @@ extension EmbeddedEndpoint {
         _ = try await outcome(about: resource) { node, completed in node.change(change, completed: completed) }
     }
 
-    /// Declares an exchange.
+    /// Declares an exchange. As in AMQP, line breaks are removed from its name.
     /// - Throws: `EndpointError.refused` with the engine's error message.
     package func declareExchange(
         vhost: String, name: String, settings: ExchangeSettings
@@ -165,7 +165,7 @@ extension EmbeddedEndpoint {
 }
 
 extension Binding {
-    /// Converts a binding from the management API's description.
+    /// Converts a binding from the management API's description. `resource` names the binding in errors.
     init(_ info: BindingInfo, about resource: String) throws(EndpointError) {
         self.init(
             destination: info.destinationType == .queue ? .queue(info.destination) : .exchange(info.destination),

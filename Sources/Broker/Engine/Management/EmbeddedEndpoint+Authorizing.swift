@@ -5,7 +5,7 @@ package import WarrenManagementModel
 extension EmbeddedEndpoint: Authorizing {
     /// The account that the server needs to authenticate a user, or nil if there is no such user.
     ///
-    /// A node that is not serving clients may have missed a user's deletion. In that case the answer comes from the
+    /// If this node is not serving clients, it may have missed the deletion of a user. The answer then comes from the
     /// node with the newest metadata.
     /// - Throws: `EndpointError.unreachable` if no running node has caught up since its start.
     package func account(of user: String) async throws(EndpointError) -> Account? {
@@ -94,7 +94,7 @@ extension EmbeddedEndpoint: Authorizing {
 
     /// For a user without the `monitoring` tag, removes the listeners and the figures that would count other users'
     /// vhosts and clients.
-    func limited(_ overview: Overview) -> Overview {
+    func restrictedToAccount(_ overview: Overview) -> Overview {
         guard let account, !account.has(.monitoring) else { return overview }
         var overview = overview
         overview.messageStats = MessageStats()

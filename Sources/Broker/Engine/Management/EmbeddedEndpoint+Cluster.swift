@@ -40,8 +40,8 @@ extension EmbeddedEndpoint {
 
     /// Asks all nodes a question whose answer depends on which vhosts, exchanges or queues exist.
     /// - Returns: `all` has every answer, and `nodes` has the names of the nodes that gave them. `authoritative` is the
-    ///   answer that decides which objects exist. It comes from the endpoint's own node, or else from the node with the
-    ///   newest metadata, because a node in a minority may have missed changes.
+    ///   answer that decides which objects exist, because the nodes may disagree. It comes from the endpoint's own
+    ///   node or, if that one has not answered, from the node with the newest metadata.
     func askAboutObjects<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
     ) async throws(EndpointError) -> (authoritative: Value, all: [Value], nodes: [String]) {
@@ -67,11 +67,13 @@ extension EmbeddedEndpoint {
         guard cluster != nil else { return nil }
         let answer: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
             guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else { return reply(.some(nil)) }
-            let knowsHome = !queue.settings.isQuorum || node.quorum.member(queue.id)?.leader != nil
-            reply((knowsHome ? node.homeName(of: queue) : nil, queue.settings.isQuorum))
+            let isQuorum = queue.settings.isQuorum
+            let isLeaderUnknown = isQuorum && node.quorum.member(queue.id)?.leader == nil
+            let knownHome: String? = isLeaderUnknown ? nil : node.homeName(of: queue)
+            reply((knownHome, isQuorum))
         }
         let resource = Self.title(queue: queue, vhost)
-        guard let location = answer ?? nil else { throw .notFound(resource) }
+        guard case .some(.some(let location)) = answer else { throw .notFound(resource) }
         var homeName = location.name
         if homeName == nil {
             // This node does not know the quorum queue's leader, perhaps because it is not a member. Ask the members.
@@ -87,9 +89,9 @@ extension EmbeddedEndpoint {
 
     // MARK: Lists
 
-    /// The description to return for a queue whose contents the describing node does not know. Its state is "down" if
-    /// the queue's own node is not up, and is left out otherwise.
-    static func placeholder(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
+    /// Adjusts the description of a queue whose messages are on another node, which has not described it. The state
+    /// becomes "down" unless that node `isUp`, in which case the state is unknown.
+    static func withUnknownContents(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
         var info = info
         info.state = isUp ? nil : "down"
         return info
@@ -111,11 +113,11 @@ extension EmbeddedEndpoint {
     func queue(
         _ info: QueueInfo, at home: String, in cluster: any ClusterAccess
     ) async throws(EndpointError) -> QueueInfo {
-        guard let loop = reachableLoop(of: home) else { return Self.placeholder(info, isUp: false) }
+        guard let loop = reachableLoop(of: home) else { return Self.withUnknownContents(info, isUp: false) }
         return try await queue(vhost: info.vhost, name: info.name, on: loop)
     }
 
-    /// All nodes; a node that is down has only its name.
+    /// Describes all nodes of the cluster. A node that is down is described only by its name and as not running.
     func nodes(of cluster: any ClusterAccess) async throws(EndpointError) -> [NodeInfo] {
         let answers: [(info: NodeInfo, peersUp: [String])] = try await askAll(evenStarting: true) { node, reply in
             reply((node.nodeInfo(), node.namesOfPeersUp))
@@ -136,8 +138,8 @@ extension EmbeddedEndpoint {
 
     // MARK: Sums
 
-    /// Returns `base`, one node's overview, with the counts of the other nodes in `parts` added and with the listeners
-    /// of all nodes.
+    /// Combines the overviews of all nodes (`parts`) into one. It starts from `base`, adds the counts of the other
+    /// nodes, and lists the listeners of all nodes.
     func combined(_ base: Overview, _ parts: [Overview]) -> Overview {
         var total = base
         for part in parts where part.node != base.node {
@@ -157,7 +159,7 @@ extension EmbeddedEndpoint {
         return one + other
     }
 
-    /// The exchanges, with their message counts summed over the lists of all nodes.
+    /// Returns the exchanges with their message counts summed over all nodes. `lists` has one list for each node.
     static func combined(_ exchangeInfos: [ExchangeInfo], _ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
         guard lists.count > 1 else { return exchangeInfos }
         let partsByID = Dictionary(grouping: lists.joined(), by: \.id)
@@ -170,7 +172,7 @@ extension EmbeddedEndpoint {
         }
     }
 
-    /// The vhosts, with their message counts summed over the lists of all nodes.
+    /// Returns the vhosts with their message counts summed over all nodes. `lists` has one list for each node.
     static func combined(_ vhosts: [VhostInfo], _ lists: [[VhostInfo]]) -> [VhostInfo] {
         guard lists.count > 1 else { return vhosts }
         return vhosts.map { vhost in

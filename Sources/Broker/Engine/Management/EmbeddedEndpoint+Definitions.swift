@@ -9,7 +9,7 @@ extension EmbeddedEndpoint {
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
         var definitions = try await settingsAndPolicies(vhost: vhost)
-        let declared = try await declared(vhost: vhost)
+        let declared = try await queuesAndExchanges(vhost: vhost)
         // The export of a single vhost leaves out the vhost's name.
         func exportedVhost(_ name: String) -> String? { vhost == nil ? name : nil }
         // Exclusive queues and their bindings are not exported.
@@ -73,7 +73,7 @@ extension EmbeddedEndpoint {
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
         let copy = try await settingsCopy()
         if let vhost, !copy.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
-        let declared = try await declared(vhost: vhost)
+        let declared = try await queuesAndExchanges(vhost: vhost)
         let plan = try DefinitionsImport(
             definitions, into: vhost, settings: copy, queues: declared.queues, exchanges: declared.exchanges)
         _ = try await outcome(about: "the definitions") { [stages = plan.stages] node, completed in
@@ -82,7 +82,7 @@ extension EmbeddedEndpoint {
     }
 
     /// The queues and exchanges of a vhost, or of all vhosts, sorted by vhost and name.
-    private func declared(
+    private func queuesAndExchanges(
         vhost: String?
     ) async throws(EndpointError) -> (queues: [QueueInfo], exchanges: [ExchangeInfo]) {
         var queueRequest = QueuePageRequest(vhost: vhost)

@@ -6,7 +6,7 @@ extension EmbeddedEndpoint {
     /// One page of the exchanges, by vhost and name.
     /// - Throws: `unreachable` if the node has stopped.
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        let (baseList, lists, _) = try await askAboutObjects {
+        let (authoritativeList, listsByNode, _) = try await askAboutObjects {
             (node, reply: @escaping @Sendable ([ExchangeInfo]) -> Void) in
             let visibleHosts = node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }
             let infos: [ExchangeInfo] = visibleHosts.flatMap { host in
@@ -14,7 +14,7 @@ extension EmbeddedEndpoint {
             }
             reply(infos)
         }
-        return request.page(of: Self.combined(baseList, lists), name: \.name, vhost: \.vhost)
+        return request.page(of: Self.combined(authoritativeList, listsByNode), name: \.name, vhost: \.vhost)
     }
 
     /// The bindings of a queue or an exchange, or all bindings of a vhost grouped by exchange. A queue's implicit
@@ -89,7 +89,7 @@ extension EmbeddedEndpoint {
         return channel
     }
 
-    /// The consumers of a vhost, or of all.
+    /// The consumers in `vhost`, or in all vhosts if it is nil.
     /// - Throws: `unreachable` if the node has stopped.
     package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
         let lists: [[ConsumerInfo]] = try await askAll { node, reply in
@@ -97,7 +97,8 @@ extension EmbeddedEndpoint {
             node.visitQueues(
                 perSlice: Limits.listedPerSlice,
                 { queue in
-                    guard vhost == nil || queue.virtualHost.name.exact == vhost.exact else { return }
+                    let isInRequestedVhost = vhost == nil || queue.virtualHost.name.exact == vhost.exact
+                    guard isInRequestedVhost else { return }
                     // Skip a classic queue of another node, because that node lists all its consumers. For a quorum
                     // queue, each node lists the consumers of its own clients.
                     guard queue.relayed == nil else { return }
@@ -110,7 +111,7 @@ extension EmbeddedEndpoint {
     /// The vhosts that the user may see, sorted by name, with their message counts summed over all queues and nodes.
     /// - Throws: `unreachable` if the node has stopped.
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
-        let (baseList, lists, _) = try await askAboutObjects { node, reply in
+        let (authoritativeList, listsByNode, _) = try await askAboutObjects { node, reply in
             var sums = NameTable<QueueSums>()
             node.visitQueues(
                 { queue in sums[queue.virtualHost.name, default: QueueSums()].add(queue) },
@@ -121,7 +122,7 @@ extension EmbeddedEndpoint {
                         })
                 })
         }
-        return Self.combined(baseList, lists).filter { account?.sees(vhost: $0.name) ?? true }
+        return Self.combined(authoritativeList, listsByNode).filter { account?.sees(vhost: $0.name) ?? true }
     }
 
     private static func info(of host: VirtualHost, _ sum: QueueSums) -> VhostInfo {
@@ -159,7 +160,7 @@ extension Node {
                 }
             }
             return exchange.bindings.map { info(of: $0, from: exchange, in: host) }
-        // The endpoint collects these itself, one exchange at a time.
+        // All bindings of a vhost are collected by `EmbeddedEndpoint.allBindings` instead, one exchange at a time.
         case .all: return nil
         }
     }

@@ -18,7 +18,8 @@ extension EmbeddedEndpoint: MirrorSynchronising {
     private func runOnLeader(
         of name: String, _ vhost: String, _ work: @escaping @Sendable (MirrorLeader) -> Void
     ) async throws(EndpointError) {
-        let isFound: Bool = try await ask(try await home(of: name, vhost)) { node, reply in
+        let leaderLoop = try await home(of: name, vhost)
+        let isFound: Bool = try await ask(leaderLoop) { node, reply in
             let queue = node.topology.virtualHosts[vhost]?.queuesByName[name]
             if let leader = queue?.mirrorLeader { work(leader) }
             reply(queue != nil)

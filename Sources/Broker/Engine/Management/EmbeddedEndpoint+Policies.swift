@@ -3,7 +3,7 @@ package import WarrenManagementModel
 
 /// The policies of the vhosts.
 extension EmbeddedEndpoint {
-    /// The policies of a vhost, or of all, by vhost and name.
+    /// The policies in `vhost`, or in all vhosts if it is nil, sorted by vhost and name.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         let answer: [PolicyInfo]?? = try await ask { node, reply in
@@ -23,7 +23,7 @@ extension EmbeddedEndpoint {
         try await change(.setPolicy(virtualHost: policy.vhost, settings), about: "vhost '\(policy.vhost)'")
     }
 
-    /// Clears a policy.
+    /// Deletes a policy. Its queues and exchanges get the next matching policy, if there is one.
     /// - Throws: `EndpointError.notFound` if there is no policy with that name.
     package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
         let resource = Self.title(policy: name, vhost)

@@ -2,8 +2,8 @@ package import WarrenManagementModel
 
 /// Lists queues.
 extension EmbeddedEndpoint {
-    /// One page of the queues. The nodes are asked twice: for the sort keys of all queues, then for the descriptions of
-    /// those on the page.
+    /// One page of the queues. The nodes are asked twice: first for the sort keys of all queues, and then for the full
+    /// descriptions of the queues on the page.
     /// - Throws: If the page request is invalid; `unreachable` if the node has stopped.
     package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let allKeys = try await rows(
@@ -72,7 +72,7 @@ extension EmbeddedEndpoint {
         guard lists.count > 1 else { return baseRows }
         var bestRows = baseRows
         let positions = Dictionary(zip(bestRows.lazy.map(\.id), bestRows.indices)) { first, _ in first }
-        // Iterate in reverse, so that the first node wins if several know equally much, as in `quorumQueue`.
+        // If several nodes know equally much, the first node must win, as in `quorumQueue`. It is visited last.
         for list in lists.reversed() {
             for row in list where row.knowledge > .nothing {
                 if let position = positions[row.id], bestRows[position].knowledge <= row.knowledge {
@@ -92,8 +92,9 @@ private struct QueueRow<Value: Sendable>: Sendable {
 }
 
 extension Node {
-    /// A queue's sort key. Most fields of a classic queue are read directly, because even a short description takes
-    /// several times as long to make; `SortKeyTests` checks that both ways agree.
+    /// A queue's sort key. For a classic queue, most keys are read straight from the queue, because building its
+    /// description takes several times as long. `SortKeyTests` checks that both ways agree. `up` has the names of the
+    /// nodes that are up.
     func sortKey(of queue: Queue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
         let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
         // Only a classic queue's home node knows its figures.
@@ -101,7 +102,7 @@ extension Node {
         func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
             key(queue.samples.measured(0, counter).rate)
         }
-        // A case with `false` applies to classic queues only.
+        // The second value is `isQuorum`, so a case with `false` matches only classic queues.
         switch (field, queue.settings.isQuorum) {
         case (nil, _): return QueueSortKey(id)
         case (.name, _): return QueueSortKey(id, text: id.name)
@@ -119,11 +120,11 @@ extension Node {
         }
     }
 
-    /// Adapts a queue's description for a list. If this node does not know the queue's contents, the state only shows
-    /// whether the node that hosts the queue is down.
+    /// Returns `info` unchanged if this node knows the queue's contents. Otherwise sets its state to "down" if the
+    /// queue's node is not among the names in `up`, and to unknown if it is.
     fileprivate func adaptedForList(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
         guard knowledge(of: queue) == .nothing else { return info }
         let isHostUp = if let host = info.node { up.contains(host) } else { false }
-        return EmbeddedEndpoint.placeholder(info, isUp: isHostUp)
+        return EmbeddedEndpoint.withUnknownContents(info, isUp: isHostUp)
     }
 }

@@ -20,7 +20,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         return (statuses + unreachableNodes.map { ReplicaStatus(node: $0) }).sorted { $0.node < $1.node }
     }
 
-    /// Adds a member on a node.
+    /// Adds a member of the quorum queue on the node called `node`.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
@@ -28,7 +28,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         }
     }
 
-    /// Removes the member on a node.
+    /// Removes the quorum queue's member from the node called `node`.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
@@ -36,7 +36,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         }
     }
 
-    /// Moves the leader to the member on a node.
+    /// Transfers the leadership of the quorum queue to its member on the node called `node`.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
         try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in

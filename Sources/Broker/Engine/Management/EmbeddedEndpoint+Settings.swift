@@ -18,7 +18,7 @@ extension EmbeddedEndpoint: Configuring {
         }
     }
 
-    /// The operator policies of a vhost, or of all, by vhost and name.
+    /// The operator policies in `vhost`, or in all vhosts if it is nil, sorted by vhost and name.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         try await settings([.operatorPolicy], vhost: vhost, name: nil).operatorPolicies
@@ -30,7 +30,8 @@ extension EmbeddedEndpoint: Configuring {
     package func set(_ settings: [Setting]) async throws(EndpointError) {
         let copy = try await settingsCopy()
         for id in settings.map(\.id) where id.kind == .user { try Self.checkNotConfiguredUser(id, copy) }
-        try await change(try Self.checked(settings, copy).map(TopologyChange.setSetting), about: "the settings")
+        let validSettings = try Self.checked(settings, copy)
+        try await change(validSettings.map(TopologyChange.setSetting), about: "the settings")
     }
 
     /// Removes settings. Refuses to remove a user that is defined in the startup configuration, or that user's

@@ -20,8 +20,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     /// Called after each purge through this endpoint, with the names of the vhost and the queue.
     package var onPurge: (@Sendable (_ vhost: String, _ name: String) -> Void)?
 
-    /// Makes the endpoint of the node on `loop`, shown as `address`. A cluster member needs `cluster`, a single node
-    /// `listeners`.
+    /// Creates the endpoint of the node that runs on `loop`. Pass `cluster` for a member of a cluster, and `listeners`
+    /// for a single node.
     package init(
         loop: any NodeLoop, address: String, cluster: (any ClusterAccess)? = nil,
         listeners: [Listener] = []
@@ -53,7 +53,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
                 },
                 finished: { reply(node.overview(totals)) })
         }
-        return limited(combined(baseOverview, parts))
+        return restrictedToAccount(combined(baseOverview, parts))
     }
 
     /// The single node, or all nodes of the cluster.
@@ -70,7 +70,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         // A missing `state` means that the queue's contents are on another node, which must be asked instead.
         guard localInfo.state == nil, let cluster else { return localInfo }
         if localInfo.type == .quorum {
-            return try await quorumQueue(localInfo.id) ?? Self.placeholder(localInfo, isUp: false)
+            return try await quorumQueue(localInfo.id) ?? Self.withUnknownContents(localInfo, isUp: false)
         }
         guard let home = localInfo.node else { return localInfo }
         return try await queue(localInfo, at: home, in: cluster)
@@ -90,7 +90,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         return info
     }
 
-    /// Declares a queue.
+    /// Declares a queue. As in AMQP, line breaks are removed from its name.
     /// - Throws: `EndpointError.refused` with the engine's error message.
     package func declareQueue(
         vhost: String, name: String, settings: QueueSettings
@@ -135,8 +135,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
 
     // MARK: Asking a node's loop
 
-    /// Asks the endpoint's own node, or `other` if it is given. A node that is still starting answers only with
-    /// `evenStarting`, because until it has caught up it knows no objects, or only outdated ones.
+    /// Runs `work` on the endpoint's own node, or on `other` if it is given, and returns its reply. A node that is
+    /// still starting is only asked if `evenStarting` is set, because its metadata is missing or outdated.
     ///
     /// A reply of nil means that the node has stopped, and makes this throw. To answer with an optional value that is
     /// nil, `work` must call `reply(.some(nil))`.
@@ -145,7 +145,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> Value {
         let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
-            if !evenStarting, let member = node.cluster, !member.hasServed { return reply(.failure(startingError)) }
+            let isStarting = node.cluster?.hasServed == false
+            if isStarting, !evenStarting { return reply(.failure(startingError)) }
             work(node) { value in reply(value.map(Result.success)) }
         }
         guard let answer else { throw stoppedError }

@@ -31,7 +31,7 @@ extension FieldTable {
 }
 
 extension FieldValue {
-    /// The value as AMQP carries it; whole numbers are 64 bits wide.
+    /// Converts a JSON value. Integers become 64-bit integers.
     fileprivate init(_ json: JSONValue) {
         switch json {
         case .null: self = .void

@@ -2,7 +2,7 @@ internal import WarrenAMQP
 internal import WarrenJournal
 internal import WarrenManagementModel
 
-/// A message of the management API, encoded as a client would send it: names, content header, body.
+/// A message that is published through the management API, encoded as an AMQP client would send it.
 struct EncodedMessage: Sendable {
     /// The exchange's name and the routing key, as two AMQP short strings.
     let key: [UInt8]
@@ -46,10 +46,11 @@ extension Node {
         }
         awaitConfirm(from: queues, outcome) { failure in
             guard let failure else { return completed(.success(!queues.isEmpty)) }
-            // Warn that the publish may have partly succeeded. The exception is a refusal by a local queue, which keeps
-            // RabbitMQ's exact message.
+            // With several queues, warn that the publish may have partly succeeded. Leave the warning out if a queue on
+            // this node was full, so that the text stays exactly as in RabbitMQ.
             let warnsOfOtherQueues = queues.count > 1 && outcome != .refused
             let suffix = warnsOfOtherQueues ? "; other queues may have it" : ""
+            // `text` begins with the name of the reply code, and `explanation` is the same without it.
             let reason = failure.code == .notFound ? failure.text : failure.explanation
             completed(.failure(.refused(resource, reason: reason + suffix)))
         }

@@ -47,10 +47,10 @@ extension PolicyInfo {
     /// The error that lists all unknown settings, written as an Erlang list of pairs; nil if there are none.
     private var unknownSettingsProblem: String? {
         let sortedSettings = definition.sorted { $0.key < $1.key }
-        let unknownSettings = sortedSettings.filter {
-            PolicySetting.byName[$0.key] == nil && !Self.mirroringKeys.contains($0.key)
-                && $0.key != "queue-master-locator"
+        func isKnown(_ key: String) -> Bool {
+            PolicySetting.byName[key] != nil || Self.mirroringKeys.contains(key) || key == "queue-master-locator"
         }
+        let unknownSettings = sortedSettings.filter { !isKnown($0.key) }
         if !unknownSettings.isEmpty {
             let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
             return "[\(pairs.joined(separator: ","))] are not recognised policy settings"
@@ -73,7 +73,7 @@ extension PolicyInfo {
         if let sync = definition["ha-sync-mode"], !["automatic", "manual"].contains(sync.stringValue) {
             return "ha-sync-mode must be \"manual\" or \"automatic\", got \(sync.erlangTerm)"
         }
-        if let size = definition["ha-sync-batch-size"], (size.integerValue ?? 0) <= 0 {
+        if let size = definition["ha-sync-batch-size"], !Self.isPositiveInteger(size) {
             return "ha-sync-batch-size takes an integer greater than 0, \(size.erlangTerm) given"
         }
         for name in ["ha-promote-on-shutdown", "ha-promote-on-failure"] {
@@ -81,6 +81,11 @@ extension PolicyInfo {
             return "\(name) must be \"always\" or \"when-synced\", got \(value.erlangTerm)"
         }
         return nil
+    }
+
+    private static func isPositiveInteger(_ value: JSONValue?) -> Bool {
+        guard let number = value?.integerValue else { return false }
+        return number > 0
     }
 
     /// The error for an unknown `ha-mode`, or for `ha-params` that do not suit the mode; nil if both are valid.
@@ -91,7 +96,7 @@ extension PolicyInfo {
         case "all":
             return params == nil ? nil : "ha-mode=\"all\" does not take parameters"
         case "exactly":
-            return (params?.integerValue ?? 0) > 0 ? nil : "ha-mode=\"exactly\" takes an integer, \(given) given"
+            return Self.isPositiveInteger(params) ? nil : "ha-mode=\"exactly\" takes an integer, \(given) given"
         case "nodes":
             guard case .array(let nodes)? = params else { return "ha-mode=\"nodes\" takes a list, \(given) given" }
             if nodes.isEmpty { return "ha-mode=\"nodes\" list must be non-empty" }
@@ -107,7 +112,7 @@ extension PolicyInfo {
 
 /// A key of a policy definition, and the values that it accepts.
 private struct PolicySetting {
-    /// What the value is, for error texts.
+    /// The name of the value in error texts, such as "message TTL".
     let noun: String
     let accepts: @Sendable (JSONValue) -> Bool
 

@@ -10,8 +10,8 @@ final class QuorumFetch {
     private let truncate: Int?
     private var messages: [FetchedMessage] = []
     private var fetchedBytes = 0
-    /// The ids of the temporary consumers that the queue creates, one for each get. Ending one requeues its message if
-    /// that is unsettled, so they are kept until all messages have been read.
+    /// The ids of the temporary consumers that the queue creates, one for each get. Ending such a consumer requeues its
+    /// unsettled message. They are all ended after the last get, so that no message is read twice.
     private var pseudoConsumers: [UInt64] = []
 
     init(_ queue: QuorumQueue, count: Int, mode: AckMode, truncate: Int?) {

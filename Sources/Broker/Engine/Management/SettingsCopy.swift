@@ -56,7 +56,7 @@ struct SettingsCopy: Sendable {
         return (configuredUsers + storedUsers).sorted { $0.id.name < $1.id.name }
     }
 
-    /// One vhost's settings of a kind, including those that apply without being stored in its `table`.
+    /// One vhost's settings of a kind. The result includes defaults that are not stored in the vhost's `table`.
     private func vhostSettings(_ kind: Setting.Kind, named name: String?, of vhost: String, in table: SettingTable)
         -> [Setting]
     {

@@ -21,7 +21,7 @@ struct Alarms {
     private var hasTimer = false
     /// The number of measurements since the node last did any work.
     private var quietChecks = 0
-    /// The number of measurements without any work after which the node counts as idle. One is not enough, because a
+    /// The node counts as idle after this many measurements without any work in between. One is not enough, because a
     /// measurement only sees the effect of the ticks before it.
     private static let quietChecksUntilIdle = 2
 
@@ -67,7 +67,8 @@ struct Alarms {
     /// Measures the next batch of queues, and returns whether the scan has ended.
     mutating func continueScan(_ queues: borrowing SlotList<Queue>) -> Bool { queueScan.proceed(queues) }
 
-    /// Sets `otherMemory` from the last scan of the queues and the given bytes.
+    /// Records the memory in use outside the message store: what the last scan found in the queues, plus
+    /// `bytesOutsideQueues`.
     mutating func measure(bytesOutsideQueues: Int) { otherMemory = queueScan.sums.residentBytes + bytesOutsideQueues }
 
     /// Sets `publishAllowance`. When memory is tight, each connection may fill only a small part of the remaining
@@ -83,7 +84,7 @@ struct Alarms {
         publishAllowance = isTight ? allowance : .max
     }
 
-    /// Counts a finished measurement towards `quietChecksUntilIdle`. `noteWork` resets the count.
+    /// Counts a finished measurement. After a few of them without any work in between, the node counts as idle.
     mutating func endMeasurement() { quietChecks += 1 }
 
     /// Raises the memory alarm above the limit, and clears it when usage has fallen well below the limit. Returns
@@ -110,7 +111,7 @@ struct Alarms {
     mutating func requestTimer() -> Instant? {
         guard !hasTimer else { return nil }
         hasTimer = true
-        // A timer that fires between two checks would have no effect.
+        // Aim for the time of the next check, because `beginCheck` would refuse an earlier one.
         return lastCheck.advanced(milliseconds: Limits.memoryCheckMilliseconds)
     }
 

@@ -2,7 +2,6 @@
 /// contains neither a port nor a time, because these would make repeats differ. Names chosen by clients are included
 /// unchanged. Passwords are never included.
 package enum BrokerEvent: Hashable, Sendable {
-    /// How serious an event is.
     package enum Level: Sendable {
         /// Normal operation.
         case info
@@ -17,7 +16,8 @@ package enum BrokerEvent: Hashable, Sendable {
     case connectionClosed(user: String, address: String, reason: String)
     /// The broker closed a channel because of its client.
     case channelClosed(user: String, address: String, reason: String)
-    /// A user or a permission was set or removed, by a user of the management API or by this process.
+    /// A user or a permission was set or removed. The first value describes it. `by` is the user of the management API
+    /// who made the change, or nil if this process made it.
     case accessChanged(String, isRemoved: Bool, by: String?)
     /// Publishers are blocked (with a reason) or may continue (nil).
     case publishersBlocked(reason: String?)
@@ -36,7 +36,6 @@ package enum BrokerEvent: Hashable, Sendable {
     /// (false).
     case serves(Bool)
 
-    /// The level at which the event is logged.
     package var level: Level {
         switch self {
         case .loginRefused, .connectionClosed, .channelClosed, .keepsDeadLetters, .publishersBlocked(.some),
@@ -47,12 +46,13 @@ package enum BrokerEvent: Hashable, Sendable {
         }
     }
 
-    /// The text of the log line.
     package var text: String {
         switch self {
         case .loginRefused(let user, let address): "refused to log in '\(user)' from \(address)"
+        case .connectionClosed(let user, let address, let reason) where user.isEmpty:
+            "closed a connection from \(address): \(reason)"
         case .connectionClosed(let user, let address, let reason):
-            "closed a connection \(user.isEmpty ? "" : "of '\(user)' ")from \(address): \(reason)"
+            "closed a connection of '\(user)' from \(address): \(reason)"
         case .channelClosed(let user, let address, let reason):
             "closed a channel of '\(user)' from \(address): \(reason)"
         case .accessChanged(let what, let isRemoved, let user):

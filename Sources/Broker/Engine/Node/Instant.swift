@@ -4,13 +4,10 @@ package struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the clock's beginning.
     package let nanoseconds: UInt64
 
-    /// The moment `nanoseconds` after the clock's beginning.
     package init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 
-    /// Earlier moments are smaller.
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-    /// The moment `milliseconds` later.
     package func advanced(milliseconds: UInt64) -> Instant {
         Instant(nanoseconds: nanoseconds &+ milliseconds &* 1_000_000)
     }

@@ -19,12 +19,11 @@ enum Limits {
     /// The size of the chunks in which a large message body is stored and sent. Smaller bodies stay in one piece.
     static let chunkBytes = 262_144
     /// The most bytes sent to one connection per tick, so that other connections get their turn. This must exceed
-    /// `quorumBytesPerTick` plus one frame, or one large message would use up the space that is left for classic
-    /// queues.
+    /// `quorumBytesPerTick` by more than one frame. Otherwise a single large delivery from a quorum queue could leave
+    /// no room for classic queues.
     static let outboundBytesPerTick = 393_216
-    /// The outbound buffer sizes at which deliveries from other nodes, and deliveries from quorum queues, stop for the
-    /// tick. Both kinds are written before the deliveries of local classic queues, and would otherwise leave no room
-    /// for them.
+    /// Deliveries from other nodes, and from quorum queues, stop for the tick once a connection's outbound buffer holds
+    /// this many bytes. They are written first, and would otherwise leave no room for local classic queues.
     static let relayedBytesPerTick = 163_840
     static let quorumBytesPerTick = 212_992
     /// The capacity of the outbound buffer that an idle connection keeps allocated.
@@ -40,8 +39,8 @@ enum Limits {
     static let deliveriesPerTurn = 1024
     /// The most messages that all queues together deliver in one tick.
     static let deliveriesPerTick = 4096
-    /// The length of the task list is divided by this number to get the extra tasks that a tick may run after its
-    /// first. With 32 tasks waiting, a tick runs up to three.
+    /// A tick runs one long task, plus one more for every this many tasks that are waiting. With 32 tasks waiting, it
+    /// runs up to three.
     static let waitingTasksPerExtraTask = 16
     /// The most queue entries that a long task releases, requeues or lists in one step.
     static let sliceEntries = 2048
@@ -55,7 +54,7 @@ enum Limits {
     /// The maximum total size of the keys in a message's `BCC`. The keys must fit into one frame of a relay, together
     /// with up to `relayQueues` queue ids.
     static let blindCopyBytes = 32_768
-    /// The memory limit is divided by this number to get the most memory that undelivered direct replies may use.
+    /// Undelivered direct replies may use at most the memory limit divided by this number.
     static let repliesPart = 8
     /// The most `connection.close` frames that are answered if a client keeps sending them after its first.
     static let repeatedCloses = 4096
@@ -63,8 +62,8 @@ enum Limits {
     static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters.
     static let deletionMilliseconds: UInt64 = 30_000
-    /// How long a request other than a deletion waits for its queue to drop the messages that have expired or exceed
-    /// the length limit.
+    /// How long a request for a queue waits while the queue drops messages that have expired or exceed its length
+    /// limit. This does not apply to deleting the queue.
     static let catchUpMilliseconds: UInt64 = 1000
     /// A dead letter can be refused by its target queue, dead-lettered again, and so on. These limit how deeply that
     /// may nest in one call, and how many refused messages may wait for a later tick.
@@ -76,13 +75,14 @@ enum Limits {
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// During a disk alarm, the journal is compacted sooner: when its obsolete data exceeds the size of the needed
-    /// messages divided by this number.
+    /// During a disk alarm, the journal is compacted as soon as its obsolete data exceeds its live data divided by this
+    /// number.
     static let shortDiskPart = 4
     /// The most records that compaction checks, and roughly the most bytes that it writes, in one step.
     static let rewrittenPerSlice = 512
     static let rewrittenBytesPerSlice = 262_144
-    /// How many times compaction tries one segment. A message that moves during one attempt is found by the next.
+    /// How many times compaction tries to empty one segment. An attempt may miss a message that moves meanwhile, which
+    /// the next attempt then finds.
     static let rewritingAttempts = 3
     /// When more than this many bytes wait to be written to disk, the node stops reading from publishers.
     static let journalPendingBytes = 33_554_432
@@ -93,8 +93,8 @@ enum Limits {
     /// The memory limit is divided by this number to get the default eviction threshold. While messages use more memory
     /// than that, those that are also on disk are evicted from memory.
     static let warmPart = 8
-    /// The memory limit is divided by this number to get the default amount of memory that may be wasted in gaps
-    /// between messages before they are packed together.
+    /// Messages are packed together when the gaps between them waste too much memory. By default, that is more than the
+    /// memory limit divided by this number.
     static let idlePart = 16
     /// The most bytes, and the most messages, at the head of each queue that eviction leaves in memory.
     static let keptWarmBytes = 1_048_576
@@ -128,7 +128,7 @@ enum Limits {
     static let countedPerSlice = 256
     /// The most pattern-matching steps that applying policies to queues may take at a time.
     static let policyStepsPerSlice = 65_536
-    /// What each queue costs of `policyStepsPerSlice` in addition to its pattern matching.
+    /// The steps that each queue counts for towards `policyStepsPerSlice`, in addition to its pattern matching.
     static let policyStepsPerQueue = 64
     /// The most pattern-matching steps that all policies of a vhost together may spend on one queue or exchange name.
     /// This is twice the limit for a single pattern.
@@ -137,9 +137,10 @@ enum Limits {
     static let importMilliseconds: UInt64 = 10_000
     /// How often the importing node tells the others that an import is still running.
     static let importReminderMilliseconds = importMilliseconds / 4
-    /// How often queues poll `Node.areLimitsFinal` during a long wait, such as an import of definitions.
+    /// How often a queue checks whether it may enforce its limits again, while an import of definitions or a similar
+    /// long operation holds them back.
     static let heldLimitsMilliseconds: UInt64 = 50
-    /// The most consumers of one queue that a list of queues describes.
+    /// In a list of queues, the most consumers that are described for each queue.
     static let consumersListed = 16
     /// How long a change of a cluster's metadata may wait to be applied (RabbitMQ: Khepri's default timeout).
     static let proposalMilliseconds: UInt64 = 30_000
@@ -162,8 +163,8 @@ enum Limits {
     static let snapshotGain = 4
     /// The delay before unconfirmed commands for a quorum queue are sent again.
     static let quorumRetryMilliseconds: UInt64 = 300
-    /// The size of the sent commands is divided by this number to get the milliseconds that are added to
-    /// `quorumRetryMilliseconds`, because large commands take longer to reach the disks of a majority.
+    /// `quorumRetryMilliseconds` is extended by one millisecond for every this many bytes of commands that were sent,
+    /// because large commands take longer to reach the disks of a majority.
     static let quorumRetryBytes = 16_384
     /// The delay before commands for a quorum queue are sent again while its leader is not known.
     static let quorumLeaderlessMilliseconds: UInt64 = 20
@@ -172,10 +173,11 @@ enum Limits {
     /// When the unconfirmed commands for one quorum queue exceed this size, the node stops reading from that queue's
     /// publishers.
     static let quorumQueueBacklogBytes = 16_777_216
-    /// The reduced limit per queue, which replaces `quorumQueueBacklogBytes` while `quorumBacklogBytes` is exceeded. It
-    /// is not 0, so that stuck queues do not stop publishers to the others.
+    /// While the unconfirmed commands for all quorum queues together exceed `quorumBacklogBytes`, this lower limit per
+    /// queue applies. It is not 0, so that a stuck queue does not block the publishers of the other queues.
     static let quorumQueueShareBytes = 1_048_576
-    /// The size of the unconfirmed commands for all quorum queues together above which `quorumQueueShareBytes` applies.
+    /// When the unconfirmed commands for all quorum queues together exceed this size, each queue is limited to
+    /// `quorumQueueShareBytes`.
     static let quorumBacklogBytes = 134_217_728
     /// The most deliveries, and the most bytes, that may wait for room in the connection of one quorum queue consumer.
     /// Further messages stay in the queue.

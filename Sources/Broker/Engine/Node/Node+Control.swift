@@ -12,7 +12,8 @@ extension Node {
         submit(request, from: .control(awaitAnswer(completed)), in: virtualHost)
     }
 
-    /// Registers `completed` and returns the request's number. The callback gets an error if no answer arrives in time.
+    /// Registers `completed` as the callback for a new request, and returns that request's number. The callback gets an
+    /// error if no answer arrives in time.
     func awaitAnswer(_ completed: @escaping (NodeAnswer) -> Void) -> UInt64 {
         let number = expectAnswer(completed)
         timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.controlMilliseconds), target: .control(number)))
@@ -45,7 +46,7 @@ extension Node {
         perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
-        // Pass the queue list's slots as they are, including the empty ones, because making a compact copy would block
+        // `slots` has nil gaps where queues were deleted. Pass it as it is, because making a compact copy would block
         // the loop.
         self.visit(topology.queues.slots, perSlice: perSlice, visit, finished: finished)
     }
@@ -90,14 +91,15 @@ extension Node {
                         finished(node)
                         return true
                     }
-                    if let channel = node.channel(reference),
+                    if let channel = node.channel(reference) {
                         let stoppedAtTag = channel.unacked.update(
                             after: lastVisitedTag, limit: node.sliceLimit(Limits.unackedPerSlice),
                             { delivery, queue in change(node, delivery.entry, queue, reference, delivery.tag) })
-                    {
-                        // The channel has more deliveries than one step may visit. Continue with it in the next step.
-                        lastVisitedTag = stoppedAtTag
-                        return false
+                        if let stoppedAtTag {
+                            // The channel has more deliveries than one step may visit, so the next step continues here.
+                            lastVisitedTag = stoppedAtTag
+                            return false
+                        }
                     }
                     remainingChannels = remainingChannels.dropFirst()
                     lastVisitedTag = 0

@@ -8,11 +8,13 @@ extension Node {
     ///   - exceptPending: Whether to skip the deliveries that a running commit is settling.
     func requeue(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
+        // Move the deliveries out by swapping, because `Unacked` cannot be copied.
         var deliveries = Unacked()
         swap(&deliveries, &unacked)
         let returning = Returning(deliveries, consumers, exceptPending: exceptPending)
         let slice = sliceLimit(Limits.sliceEntries)
-        guard work.mayGiveBack(count, slice: slice) else { return scheduleTask(.giveBack(returning)) }
+        let mayStartInThisTick = work.mayGiveBack(count, slice: slice)
+        guard mayStartInThisTick else { return scheduleTask(.giveBack(returning)) }
         let isDone = returning.continueReturning(in: self)
         if !isDone { scheduleTask(.giveBack(returning)) }
     }
@@ -58,5 +60,4 @@ extension Node {
             return remainingConsumers.isEmpty || queue.consumers.isEmpty
         }
     }
-
 }

@@ -17,12 +17,14 @@ extension Node {
     /// clears the alarms. Publishers resume when the last alarm clears.
     func checkMemory() {
         let wasRaised = alarms.isRaised
-        if alarms.beginCheck(at: now) {
+        let isCheckDue = alarms.beginCheck(at: now)
+        if isCheckDue {
             checkDisk()
             alarms.beginScanUnlessIdle(topology.queues)
         }
-        if alarms.queueScan.isRunning, alarms.continueScan(topology.queues) {
-            finishMemoryScan()
+        if alarms.queueScan.isRunning {
+            let hasScanEnded = alarms.continueScan(topology.queues)
+            if hasScanEnded { finishMemoryScan() }
         }
         let didRaiseMemoryAlarm = alarms.update(memoryInUse: memoryInUse)
         // Quorum queues can free the memory of their logs by writing snapshots.
@@ -53,8 +55,9 @@ extension Node {
         alarms.measure(bytesOutsideQueues: buffers + quorum.residentBytes + configuration.memoryElsewhere())
     }
 
-    /// During a memory alarm, closes the connection that holds the most memory in unfinished messages, held-back frames
-    /// and open transactions, if these take a large part of the limit.
+    /// Frees memory during a memory alarm, if the clients' unfinished work takes a large part of the limit: closes the
+    /// connection that holds most of it. Unfinished work is partly received messages, held-back frames and open
+    /// transactions.
     ///
     /// Only the clients can finish that work, and a commit may be stuck behind a publish that the node does not read.
     /// Without this, the memory would never be freed.
@@ -111,9 +114,9 @@ extension Node {
         if let deadline = alarms.requestTimer() { timers.insert(Timer(deadline: deadline, target: .memory)) }
     }
 
-    /// Frees as much memory as possible on the relays that an alarm has paused. Deliveries held for a disconnected
-    /// client are requeued. A relay with a partly received message or transaction is read again, because only finishing
-    /// it frees its memory.
+    /// Frees memory on the relays from other nodes that an alarm has paused. If a relay's client has disconnected, its
+    /// deliveries are requeued. If a relay has a partly received message or transaction, reading resumes, because only
+    /// finishing that work frees its memory.
     private func freeMemoryOfPausedRelays() {
         guard alarms.isRaised else { return }
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {
@@ -130,8 +133,9 @@ extension Node {
         guard !alarms.paused.isEmpty else { return }
         let pausedConnections = alarms.removePaused { _ in true }
         var resumedIDs: Set<ConnectionID> = []
-        for connection in pausedConnections where resumedIDs.insert(connection.id).inserted {
-            connection.resumePublishing()
+        for connection in pausedConnections {
+            let isFirstOccurrence = resumedIDs.insert(connection.id).inserted
+            if isFirstOccurrence { connection.resumePublishing() }
         }
     }
 }

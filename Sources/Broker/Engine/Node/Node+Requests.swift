@@ -6,8 +6,9 @@ struct PendingRequest {
     let request: NodeRequest
     let origin: Origin
     let virtualHost: VirtualHost
-    /// Nil unless `ClassicQueue.catchUp` has postponed the request. It then holds the arrival number of the last
-    /// message that the request waits for, and the time at which it stops waiting.
+    /// Set if the request was postponed so that its queue can first deal with earlier messages
+    /// (`ClassicQueue.catchUp`). It holds the arrival number of the last such message, and the time at which the
+    /// request stops waiting.
     var wait: (arrival: UInt64, deadline: Instant)?
 }
 
@@ -44,7 +45,8 @@ extension Node {
     func carryOutRequests() {
         guard takesRequests else { return }
         applyProposals()
-        // The number of messages that queues may deliver or drop in this tick to be up to date for a request.
+        // Before it handles a request, a classic queue catches up: it delivers or drops the messages that came earlier.
+        // `budget` limits the number of such messages in this tick.
         var budget = sliceLimit(Limits.sliceEntries)
         for _ in 0..<sliceLimit(Limits.requestsPerTick) {
             guard budget > 0, let pending = work.nextRequest() else { return }
@@ -105,7 +107,8 @@ extension Node {
         let affectsDurableObjects = needsJournaling(proposal.change)
         let outcome = apply(proposal.change, index: topology.index + 1)
         // A failed change had no effect, so it is not journaled.
-        let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
+        let hasFailed = if case .failed = outcome { true } else { false }
+        let mustJournal = affectsDurableObjects && !hasFailed
         if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
         // The change may also have deleted auto-delete exchanges, by removing their last binding.
         let didJournalCascade = store.topology.journalDeletedExchanges()
@@ -176,13 +179,13 @@ extension Node {
             return try queue.carryOut(request, from: origin)
         case .purgeQueue(let name), .get(let name, _):
             return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
-        // This request only exists so that the queue catches up first, which `carryOutRequests` has done.
+        // A `.cancel` is submitted only to let the queue deliver its waiting messages first, which it has done by now.
         case .cancel: return .done
         case .bind(let exchange, let binding):
             return try bind(exchange, binding, from: origin, in: host)
         case .unbind(let exchange, let binding):
-            // Unbinding what is not bound succeeds, whatever else is wrong (RabbitMQ, "Specification": queue.unbind is
-            // idempotent).
+            // Removing a binding that does not exist succeeds, even if its exchange or queue is missing (RabbitMQ,
+            // "Specification": queue.unbind is idempotent).
             guard host.exchanges[exchange]?.has(binding) ?? false else { return .done }
             if case .queue(let name) = binding.destination { _ = try usableQueue(name, by: origin, in: host) }
             return propose(.unbind(virtualHost: host.name, exchange: exchange, binding), from: origin)
@@ -204,7 +207,7 @@ extension Node {
         // If the queue still has dead letters to publish, it postpones the request and submits it again later.
         if let classic = queue.classic, classic.mustWait(toCarryOut: request, from: origin) { return .done }
         if isOwnerless { return proposeDeletion(of: queue, from: origin) }
-        proposeEnd(ofUnused: queue)
+        proposeDeletion(ofUnused: queue)
         return .done
     }
 
@@ -316,7 +319,8 @@ extension Node {
         do throws(ProtocolException) {
             try QueueArguments.check(settings, queue: name, virtualHost: host.name)
         } catch {
-            // Invalid arguments must not create a queue. For an existing queue, only the known arguments are compared.
+            // Invalid arguments must not create a queue. But redeclaring an existing queue succeeds if it is
+            // equivalent, which compares only the known arguments.
             guard let existingQueue = host.queuesByName[name] else { throw error }
             try checkEquivalent(existingQueue, settings)
             return try existingQueue.carryOut(request, from: origin)
@@ -334,7 +338,8 @@ extension Node {
         let queue = try usableQueue(name, by: origin, in: host)
         // Only the queue's home node knows whether the queue is used or empty, so it decides. If the home is down, an
         // unconditional delete is proposed from here.
-        if let relayed = queue.relayed, !ifUnused, !ifEmpty, let cluster, !cluster.isUp(relayed.home) {
+        let isUnconditional = !ifUnused && !ifEmpty
+        if isUnconditional, let relayed = queue.relayed, let cluster, !cluster.isUp(relayed.home) {
             return proposeDeletion(of: queue, from: origin)
         }
         return try queue.carryOut(request, from: origin)
@@ -347,7 +352,7 @@ extension Node {
 
     /// Proposes to delete an expired queue. Unlike other deletions, this one is dropped if it is not applied in time or
     /// if a client uses the queue again; it is proposed again while the queue stays unused.
-    private func proposeEnd(ofUnused queue: Queue) {
+    private func proposeDeletion(ofUnused queue: Queue) {
         if let cluster, cluster.metadata.isDeletionProposed(ofUnused: queue.id) { return }
         let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
         work.add(Proposal(change: change, origin: .check, unused: queue.id))

@@ -15,7 +15,7 @@ extension Node {
         timers.insert(Timer(deadline: deadline, target: .connection(connection.id)))
     }
 
-    /// Checks the queue's head at `deadline`, for example for expired messages.
+    /// Sets a timer that checks the queue's first messages at `deadline`, for example for expiry.
     func watch(_ queue: Queue, until deadline: Instant) {
         timers.insert(Timer(deadline: deadline, target: .queue(queue.id)))
     }
@@ -42,7 +42,7 @@ extension Node {
         watchDeliveryAcks()
     }
 
-    /// Checks at `deadline` whether the queue has expired for lack of use.
+    /// Sets a timer that checks at `deadline` whether the queue has expired for lack of use.
     func watchUse(of queue: Queue, until deadline: Instant) {
         timers.insert(Timer(deadline: deadline, target: .queueUse(queue.id)))
     }
@@ -50,7 +50,9 @@ extension Node {
     /// Called when the timer of `watchUse` fires. Requests the deletion of the queue if it has been unused for longer
     /// than its `expires` setting allows.
     func checkQueueExpiry(_ id: UInt64) {
-        guard let queue = queue(id: id), let classic = queue.stored, classic.checkUnusedTimer() else { return }
+        guard let queue = queue(id: id), let classic = queue.stored else { return }
+        let hasExpired = classic.checkUnusedTimer()
+        guard hasExpired else { return }
         // Schedule another check in advance, in case the deletion fails.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
         // A policy that has not been applied yet may change `expires`. In that case, leave the decision to the next

@@ -27,7 +27,8 @@ package final class Node {
     var router = Router()
     private var random: SplitMix64
 
-    /// The transaction that is being committed right now; nil between two steps of a long commit.
+    /// The transaction whose commit is executing at this moment. A long commit takes several steps, and this is nil
+    /// between them.
     @exclusivity(unchecked) var committing: TransactionEnd?
     var failedLogins = FailedLogins()
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
@@ -97,7 +98,7 @@ package final class Node {
 
     // MARK: Connections
 
-    /// Brings the node's clock up to date before something is done with it between two ticks.
+    /// Moves the node's clock forward. Call this before using the node outside a tick.
     package func advance(to now: Instant) { self.now = max(self.now, now) }
 
     /// Accepts a client's connection. `peer` is the client's address and `local` is the address that it connected to,
@@ -141,7 +142,8 @@ package final class Node {
         connection.recount(isOpen: false)
         for relay in connection.sortedRelays { relay.close() }
         connection.relays = [:]
-        for id in topology.removeOwner(connection.id) {
+        let exclusiveQueueIDs = topology.removeOwner(connection.id)
+        for id in exclusiveQueueIDs {
             submit(.reap(queueID: id), from: .node, in: connection.virtualHost)
         }
     }
@@ -149,7 +151,8 @@ package final class Node {
     /// Notes that the connection has something to send, so that it is flushed at the end of the tick.
     @inline(__always)
     func noteDirty(_ connection: Connection) {
-        if work.add(dirty: connection) { alarms.noteWork() }
+        let isNewlyDirty = work.add(dirty: connection)
+        if isNewlyDirty { alarms.noteWork() }
     }
 
     // MARK: Queues
@@ -171,7 +174,7 @@ package final class Node {
     /// Makes sure that an exclusive queue on this node is deleted with the connection that owns it.
     private func tieToOwnerIfExclusive(_ queue: Queue) {
         guard let owner = queue.settings.exclusiveOwner else { return }
-        // The owner's id is valid only on the node, and in the start of that node, where the queue was declared.
+        // A connection id means something only on the node that issued it, and only until that node restarts.
         guard queue.settings.home == cluster?.home else { return }
         // The owner may have disconnected before the declaration was applied.
         let isOwnerGone = connections[owner]?.isFinished ?? true
@@ -235,8 +238,8 @@ package final class Node {
         cluster?.flushBeforeStop()
     }
 
-    /// Finishes the tasks that a caller, a commit or an acknowledgement depends on. The others are dropped, because
-    /// they only concern messages in memory.
+    /// Runs to completion the tasks that a caller, a commit or an acknowledgement depends on. Each step returns true
+    /// when its task is finished. Other tasks are dropped, because they only concern messages in memory.
     private func finishEssentialTasks() {
         while let task = work.nextTask() {
             switch task {
@@ -245,8 +248,11 @@ package final class Node {
             case .endTransaction(let end):
                 while !end.proceed(in: self) {}
             case .giveBack(let deliveries):
-                // Continue only as far as the client had already acked or rejected the deliveries.
-                while deliveries.hasDecided, !deliveries.continueReturning(in: self) {}
+                // Settle the deliveries that the client had already acked or rejected. The others need not be requeued.
+                while deliveries.hasDecided {
+                    let isFinished = deliveries.continueReturning(in: self)
+                    if isFinished { break }
+                }
             case .release, .settle:
                 break
             }
@@ -347,7 +353,9 @@ package final class Node {
     /// Writes more of the large message bodies that are sent in chunks, and resumes each channel whose body is
     /// complete.
     private func continueBodies(of connection: Connection) {
-        for channel in connection.sendingBodies where channel.continueBody() {
+        for channel in connection.sendingBodies {
+            let isBodyComplete = channel.continueBody()
+            guard isBodyComplete else { continue }
             connection.sendingBodies.removeAll { $0 === channel }
             // Confirms had to wait, because no other frame of a channel may come between the frames of a body.
             if channel.confirms.hasUnsent { channel.noteConfirms() }

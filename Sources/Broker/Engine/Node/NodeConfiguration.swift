@@ -1,7 +1,6 @@
 package import WarrenAuth
 package import WarrenJournal
 
-/// The settings of a node.
 package struct NodeConfiguration {
     /// Warren's version, for clients, management and `warren --version`. The changelog's first heading has it too.
     package static let version = "0.4.0"
@@ -14,21 +13,19 @@ package struct NodeConfiguration {
     package var memoryLimit: Int
     /// Memory that other parts of the process use for this node, in bytes; it counts against the limit.
     package var memoryElsewhere: @Sendable () -> Int = { 0 }
-    /// The memory usage of messages, in bytes, above which those that are also on disk are evicted from memory. Nil
+    /// When messages use more than this many bytes of memory, those that are also on disk are evicted from memory. Nil
     /// means an eighth of the memory limit.
     package var warmBytes: Int?
     /// Free disk space below which publishers are no longer read, in bytes (RabbitMQ, `disk_free_limit`: 50 MB). It
     /// includes room for the journal's next segments, so that messages already accepted can still be written.
     package var diskFreeLimit = 50_000_000 + 2 * Journal.segmentBytes
-    /// How many nodes keep their journals on the same disk. Each of them leaves the others their share of the free
-    /// space.
+    /// How many nodes keep their journals on the same disk, and so must share its free space.
     package var nodesOnDisk = 1
     /// How long a client may hold a delivery unacknowledged before its channel is closed, in milliseconds, or nil for
     /// no timeout (RabbitMQ, "Consumers": delivery acknowledgement timeout).
     package var deliveryAckTimeout: UInt64?
     /// The maximum number of open connections, or nil for no limit (RabbitMQ, `connection_max`).
     package var connectionLimit: Int?
-    /// Where the journal's bytes go.
     package var storage: any Storage
     /// The time at which the node's clock read zero, in nanoseconds since 1970. It converts expiry times to wall-clock
     /// time, so that messages also expire on time after a restart.
@@ -47,8 +44,8 @@ package struct NodeConfiguration {
     /// The maximum number of items that any long task handles in one step, at least 1. The simulators set it so low
     /// that even short tasks take several ticks.
     var maxSlice = Int.max
-    /// For a node without a cluster, the number that distinguishes this start from earlier ones; never 0. If the node's
-    /// quorum queues have recorded a higher number, the node uses the next number above that instead.
+    /// Distinguishes this start of a standalone node from its earlier starts; never 0. It is raised at startup if the
+    /// logs of the quorum queues contain a number that is at least as high.
     package var incarnation: UInt64 = 1
     /// The cluster that the node belongs to; nil for a single node.
     package var cluster: ClusterConfiguration?

@@ -13,7 +13,6 @@ package protocol NodeLoop: Sendable {
 }
 
 extension NodeLoop {
-    /// Runs `work` through `perform` and waits for the reply.
     package func ask<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> Value? {

@@ -1,6 +1,6 @@
 internal import WarrenAMQP
 
-/// Who gets the answer to a request. An answer for a closed channel is dropped.
+/// The sender of a `NodeRequest`, which gets the answer. An answer for a closed channel is dropped.
 enum Origin: Hashable {
     /// A channel, suspended until the answer comes.
     case channel(ChannelReference)
@@ -42,7 +42,7 @@ enum NodeRequest {
     case unbind(exchange: String, Binding)
     case consume(queue: String, BasicConsume, prefetch: Int)
     case get(queue: String, noAck: Bool)
-    /// Precedes the cancellation of a consumer, so that a classic queue first delivers the messages that are due.
+    /// Submitted just before a consumer is cancelled, so that a classic queue first delivers any waiting messages.
     case cancel(queue: String)
     /// Deletes a queue that has lost its owner's connection or its last consumer, or that has expired.
     case reap(queueID: UInt64)
@@ -67,7 +67,6 @@ enum NodeRequest {
     }
 }
 
-/// The flags of `exchange.declare`.
 struct ExchangeFlags {
     var isDurable = false
     var isAutoDelete = false

@@ -5,7 +5,8 @@
         /// A publish whose content arrives in a later socket read is confirmed as soon as its method frame arrives,
         /// before any queue has the message.
         case confirmBeforeEnqueue
-        /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
+        /// A consumer's ack inside a transaction confirms the message to its publisher before the message or the
+        /// transaction is on disk.
         case confirmInCommit
         /// The topology is rewritten to the journal before it has ever changed. That record then has index 0, which the
         /// node cannot read at startup.
@@ -20,7 +21,7 @@
         case settleWhenSent
         /// The leader of a mirrored queue confirms messages that its mirrors do not have yet.
         case confirmBeforeMirrors
-        /// The leader of a quorum queue does not record that dead letters have arrived.
+        /// The leader of a quorum queue does not record in its log that dead letters have reached their target queues.
         case forgetArrivedDeadLetters
         /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
         case forgetPreparations
@@ -29,7 +30,7 @@
         case forgetMarks
         /// Queues expire and drop messages even while their limits may still come from an outdated policy.
         case actOnEarlierPolicies
-        /// A quorum queue promises the same free space to every dead letter that is waiting for it.
+        /// A full quorum queue accepts at-least-once dead letters, which it should refuse until it has room.
         case promiseRoomTwice
         /// A full quorum queue with `reject-publish` drops its oldest messages to make room for a transaction's
         /// messages.

@@ -7,14 +7,13 @@ struct QueueMemoryScan {
         var readyMessages = 0
     }
 
-    /// The result of the last whole scan.
+    /// The result of the most recent scan that has finished.
     private(set) var sums = Sums()
     /// The scan in progress: the slots that it has not read yet, and the sums so far.
     private var running: (rest: Range<Int>, sums: Sums)?
 
     var isRunning: Bool { running != nil }
 
-    /// Begins a scan, unless one is under way.
     mutating func begin(_ queues: borrowing SlotList<Queue>) {
         if running == nil { running = (queues.slots.indices, Sums()) }
     }

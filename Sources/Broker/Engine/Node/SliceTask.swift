@@ -9,7 +9,7 @@ enum SliceTask {
     case giveBack(Returning)
     /// Continues an ack or nack with `multiple` that covers very many deliveries.
     case settle(ChannelReference)
-    /// A transaction being committed or rolled back.
+    /// Commits or rolls back a transaction.
     case endTransaction(TransactionEnd)
     /// Any other work. The closure does one slice, and returns whether the work is finished.
     case control((Node) -> Bool)
@@ -68,8 +68,8 @@ final class Returning {
 
     var count: Int { unacked.count }
 
-    /// Whether any of the remaining deliveries was already acked or rejected by the client. Such a decision covers all
-    /// delivery tags up to a limit, so it is enough to check the oldest delivery.
+    /// Whether the client had already acked or rejected any of the remaining deliveries. An ack or nack with `multiple`
+    /// covers all delivery tags up to a limit, so it is enough to check the oldest delivery.
     var hasDecided: Bool {
         guard let decided = unacked.decided, let oldest = unacked.oldest else { return false }
         return oldest.tag <= decided.upTo

@@ -1,10 +1,11 @@
 internal import HeapModule
 
-/// A deadline, and what is due then.
 struct Timer: Comparable {
     enum Target: Comparable {
         case connection(ConnectionID)
+        /// Message expiry or a dead-lettering retry in the classic queue with this id.
         case queue(UInt64)
+        /// The `x-expires` check of the classic queue with this id.
         case queueUse(UInt64)
         case quorumQueue(UInt64)
         case memory
@@ -13,6 +14,7 @@ struct Timer: Comparable {
         case flush
         case deadLetters
         case rollForward
+        /// The timeout of the control plane's request with this number.
         case control(UInt64)
     }
 

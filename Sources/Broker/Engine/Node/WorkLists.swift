@@ -12,7 +12,7 @@ struct WorkLists {
     private var proposals = Deque<Proposal>()
     private var tasks = Deque<SliceTask>()
     /// The number of deliveries of ended channels that were requeued in this tick.
-    private var givenBack = 0
+    private var requeuedInTick = 0
 
     var requestCount: Int { requests.count }
     var taskCount: Int { tasks.count }
@@ -20,13 +20,14 @@ struct WorkLists {
     /// Whether any work other than requests is waiting.
     var hasOtherWork: Bool { !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty || !overLength.isEmpty }
 
-    mutating func beginTick() { givenBack = 0 }
+    mutating func beginTick() { requeuedInTick = 0 }
 
-    /// Returns whether the `count` deliveries of an ended channel may start to be requeued in this tick, and if so adds
-    /// them to the tick's total. They may not once that total has reached `slice`, the limit for one tick.
+    /// Returns whether the `count` unacknowledged deliveries of a closed channel may start to be requeued in this tick.
+    /// That is allowed until the tick has requeued `slice` deliveries. If it is allowed, `count` is added to that
+    /// total.
     mutating func mayGiveBack(_ count: Int, slice: Int) -> Bool {
-        guard givenBack < slice else { return false }
-        givenBack += count
+        guard requeuedInTick < slice else { return false }
+        requeuedInTick += count
         return true
     }
 
@@ -52,7 +53,6 @@ struct WorkLists {
         return true
     }
 
-    /// Removes and returns the connections that have something to send.
     mutating func dequeueDirty() -> [Connection] { Self.dequeueAll(&dirty) }
 
     private static func dequeueAll<Element>(_ list: inout [Element]) -> [Element] {

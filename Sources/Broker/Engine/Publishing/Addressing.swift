@@ -8,7 +8,8 @@ struct Addressing {
     /// The keys of `BCC`, each once. They are stored beside the routing key, because they are needed again if the
     /// message is dead-lettered.
     private(set) var blindCopies: [[UInt8]] = []
-    /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
+    /// The content header to store. It has no `BCC`, and a direct reply-to request in `reply_to` has been replaced with
+    /// the address of the publisher's channel.
     let header: [UInt8]
 
     /// Extracts the `CC` and `BCC` keys from a content header, and rewrites the header for the queues.
@@ -81,12 +82,12 @@ extension FieldValue {
 }
 
 extension [[UInt8]] {
-    /// The routing keys in their order, each once.
+    /// The routing keys without duplicates, in their original order.
     var distinct: Self {
         var seen: Set<[UInt8]> = []
         return filter { seen.insert($0).inserted }
     }
 
-    /// The routing keys as they are stored: each with its length byte.
+    /// The routing keys as consecutive AMQP short strings: a length byte, then the key.
     var shortStrings: [UInt8] { flatMap { [UInt8(truncatingIfNeeded: $0.count)] + $0 } }
 }

@@ -23,12 +23,13 @@ extension Channel {
         let localEvents = outcome == .settled ? 0 : 1
         let number = confirms.publish(waitingFor: UInt32(clamping: remoteEvents + localEvents))
         switch outcome {
+        // With nothing to wait for, the confirm is sent at the end of this tick.
         case .settled: if remoteEvents == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
-            // A message that consumers have acked may be confirmed before it is on disk. Allow that only if the disk is
-            // the sole awaited event. Otherwise the early confirm and the later disk write would count as two events,
-            // and the confirm would not wait for a mirror or receiver.
+            // A consumer's ack may trigger the confirm before the disk write has finished. Allow that only if nothing
+            // but the disk is awaited. Otherwise the ack and the write would count as two events, and the confirm would
+            // be sent before a mirror or receiver has answered.
             if remoteEvents == 0, let record = publish.message.record {
                 node.allowEarlyConfirm(number, of: self, record)
             }
@@ -38,8 +39,8 @@ extension Channel {
         return number
     }
 
-    /// Records a publish on the failover timeline. Mirrored queues are skipped, because their leader records the
-    /// publish once the mirrors have it. A publish by another node's client is recorded by that node.
+    /// Records a publish on the failover timeline. Skips the mirrored queues of `leaders`, which record it themselves
+    /// once their mirrors have it. A publish that another node has relayed is recorded by that node.
     private func record(
         _ publish: Publish, _ outcome: PublishOutcome, except leaders: [MirrorLeader], in recorder: TimelineRecorder
     ) {

@@ -71,7 +71,7 @@ extension Channel {
         if let (content, body, usedBytes) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
             !node.topology.isTracing
         {
-            try check(content)
+            try checkSizeAndUserID(content)
             let lifetime = try Expiration.milliseconds(content.scan.expiration)
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
@@ -79,8 +79,9 @@ extension Channel {
             if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
                 record = storeMessage(key: key, header: content.payload, body: body, in: node)
             }
+            let isPersistent = content.scan.deliveryMode == 2
             let message = PublishedMessage(
-                record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
+                record: record, bodyBytes: body.count, isPersistent: isPersistent, lifetime: lifetime,
                 isMandatory: isMandatory)
             accept(Publish(message: message, route: route, queues: queues), in: node)
             return usedBytes
@@ -145,7 +146,8 @@ extension Channel {
         return route
     }
 
-    /// Whether the client must wait, because too much is on its way to one of the queues.
+    /// Whether the client must pause publishing, because too many messages are still on their way to one of the route's
+    /// queues.
     private func isBackedUp(_ route: CachedRoute) -> Bool {
         guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
         // A headers exchange chooses the queues only once the content header is known, so check all relays instead.
@@ -185,14 +187,14 @@ extension Channel {
 
     /// Throws if the body is too large, or if `user_id` names another user and the publisher may not impersonate users.
     @inline(__always)
-    private func check(_ content: Content) throws(ProtocolException) {
+    private func checkSizeAndUserID(_ content: Content) throws(ProtocolException) {
         let scan = content.scan
         if scan.bodySize > Limits.messageBytes {
             throw ProtocolException(
                 .preconditionFailed,
                 "message size \(scan.bodySize) is larger than configured max size \(Limits.messageBytes)")
         }
-        // A relayed message was checked by its client's node.
+        // Skip the `user_id` check for a message that another node has forwarded, because that node has made it.
         if let user = scan.userID, !connection.isRelay, !user.elementsEqual(connection.user.utf8),
             !connection.rights.impersonates
         {
@@ -215,7 +217,7 @@ extension Channel {
                 .unexpectedFrame, "expected content body, got non content body frame instead")
         }
         let scan = try scanContentHeader(payload)
-        try check(Content(payload: payload, scan: scan))
+        try checkSizeAndUserID(Content(payload: payload, scan: scan))
         try assembly?.begin(
             published: payload, scan: scan, replyAddress: replyQueue?.name, in: node,
             isTransactional: transaction != nil)
@@ -281,12 +283,13 @@ extension Channel {
         accept(publish, in: node)
     }
 
-    /// The up-to-date route, because the topology may have changed while the body was arriving. Nil if the exchange has
+    /// Looks a route up again if the topology has changed while the body was arriving. Returns nil if the exchange has
     /// been deleted.
     private func refreshed(_ route: CachedRoute) -> CachedRoute? {
         guard route.version != node.topology.version else { return route }
         guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
-        // The key of a relayed route is the other node's publish frame, which lists the queues that it has chosen.
+        // For a message that another node has forwarded, `key` holds that node's publish frame, which lists the target
+        // queues.
         return route.key.withUnsafeBytes { relayRoute($0)?.route }
     }
 

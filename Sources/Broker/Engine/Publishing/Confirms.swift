@@ -12,14 +12,13 @@ struct Confirms {
         var isRefused = false
     }
 
-    /// The number of the last publish.
     private(set) var lastPublished: UInt64 = 0
     /// All publishes up to here are confirmed.
     private var confirmedUpTo: UInt64 = 0
     /// The number of consecutive publishes after `confirmedUpTo` that are settled but not yet confirmed.
     private var settledRun: UInt64 = 0
-    /// The publishes that follow those counted in `settledRun`. Index 0 is publish number
-    /// `confirmedUpTo + settledRun + 1`.
+    /// The publishes from the first unsettled or refused one onwards. Index 0 is publish number `confirmedUpTo +
+    /// settledRun + 1`.
     private var outstanding = OutstandingRing()
     /// The publishes settled in this tick that need a frame of their own, because they were refused or settled out of
     /// order.
@@ -50,7 +49,8 @@ struct Confirms {
         guard first <= last else { return }
         for number in first...last {
             let settledUpTo = confirmedUpTo + settledRun
-            guard number > settledUpTo, number - settledUpTo <= UInt64(outstanding.count) else { continue }
+            let isOutstanding = number > settledUpTo && number - settledUpTo <= UInt64(outstanding.count)
+            guard isOutstanding else { continue }
             let index = Int(number - settledUpTo - 1)
             guard outstanding[index].waitingFor > 0 else { continue }
             outstanding[index].waitingFor -= 1
@@ -86,7 +86,7 @@ struct Confirms {
             settledRun = 0
         }
         ackedCount += confirmIndividually(ack: ack, nack: nack)
-        // Forget the individually confirmed publishes that no longer follow an unsettled one.
+        // Drop the publishes at the front of `outstanding` whose individual confirms have been sent.
         while let first = outstanding.first, first.isSent {
             outstanding.removeFirst()
             confirmedUpTo += 1
@@ -102,7 +102,7 @@ struct Confirms {
         ack: (_ number: UInt64, _ multiple: Bool) -> Void, nack: (_ number: UInt64) -> Void
     ) -> Int {
         var ackedCount = 0
-        // Skip the publishes that the `multiple` ack has covered after all.
+        // Skip the numbers up to `confirmedUpTo`, which a `multiple` ack has covered since they were listed.
         for number in settledIndividually where number > confirmedUpTo {
             let index = Int(number - confirmedUpTo - 1)
             guard index < outstanding.count, !outstanding[index].isSent else { continue }

@@ -69,6 +69,7 @@ final class Firehose {
         while let event = events.first {
             // During shutdown or after a disk failure, the events are dropped without being published.
             if !node.isShuttingDown, node.store.failure == nil {
+                // Passing a callback, even an empty one, starts reading any missing part of the body.
                 guard node.store.bodies.hasChunks(of: event.record, ready: { _ in }) else { return false }
                 publish(event)
             }
@@ -97,10 +98,13 @@ final class Firehose {
     private func header(of event: Event) -> [UInt8]? {
         let shape = node.store.shape(of: event.record)
         let start = node.store.memory.bytes(of: event.record) + shape.keyOffset
-        guard let key = PublishMethod(key: UnsafeRawBufferPointer(start: start, count: shape.keyBytes)),
-            !key.exchange.elementsEqual(Self.exchange.utf8),
-            let properties = (try? ContentHeader(decoding: node.store.header(of: event.record)))?.properties
-        else { return nil }
+        guard let key = PublishMethod(key: UnsafeRawBufferPointer(start: start, count: shape.keyBytes)) else {
+            return nil
+        }
+        let isItselfTraceMessage = key.exchange.elementsEqual(Self.exchange.utf8)
+        if isItselfTraceMessage { return nil }
+        guard let originalHeader = try? ContentHeader(decoding: node.store.header(of: event.record)) else { return nil }
+        let properties = originalHeader.properties
         let ccKeys = properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []
         let routingKeys = [Array(key.routingKey)] + ccKeys + key.blindCopies
         var headers = event.headers

@@ -1,6 +1,7 @@
 internal import WarrenAMQP
 
-/// A content header's payload, split at the properties that the broker changes. All others are copied as they came.
+/// A content header, split up so that the broker can change its `headers`, `reply_to` and `expiration` properties. The
+/// other properties are copied unchanged.
 struct HeaderParts {
     /// The encoded name-value pairs of the headers table, without the table's length prefix.
     var pairs: [UInt8]?
@@ -45,7 +46,7 @@ struct HeaderParts {
         afterExpiration = reader.readRest()
     }
 
-    /// The headers; empty if there are none.
+    /// Decodes `pairs`. The table is empty if the message has no headers.
     func headers() throws(WireError) -> FieldTable {
         let table = (pairs ?? []).withUnsafeBytes { pairs in
             var reader = WireReader(pairs)

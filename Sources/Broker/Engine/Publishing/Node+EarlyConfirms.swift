@@ -7,7 +7,7 @@ extension Node {
     @inline(__always)
     func allowEarlyConfirm(_ number: UInt64, of channel: Channel, _ record: RecordPosition) {
         guard store.journal.keepsBytes else { return }
-        // A channel gets its publisher number on first use; 0 means that it has none yet.
+        // `channel.publisher` is the channel's number in `publishers`, or 0 if it has not been registered there yet.
         if channel.publisher == 0 { channel.publisher = publishers.add(channel) }
         MessageRecord.setPublish(number, by: channel.publisher, of: store.memory.bytes(of: record))
     }
@@ -16,8 +16,10 @@ extension Node {
     @inline(__always)
     func confirmEarly(_ record: UnsafeRawPointer) {
         let (publisher, number) = MessageRecord.publish(of: record)
-        // Publisher 0 means that no early confirm is allowed. A record before `readable` has already been written.
-        guard publisher != 0, MessageRecord.location(of: record) >= store.journal.readable else { return }
+        // Only `allowEarlyConfirm` stores a publisher other than 0.
+        guard publisher != 0 else { return }
+        let isAlreadyWritten = MessageRecord.location(of: record) < store.journal.readable
+        if isAlreadyWritten { return }
         publishers[publisher]?.settleConfirms(number, through: number)
     }
 }
@@ -25,8 +27,8 @@ extension Node {
 /// Assigns numbers to publishing channels, so that a message record can refer to its channel. A number is never 0 and
 /// is never reused.
 struct Publishers {
-    /// The registered channels. The low 32 bits of a number are its index in this array, and the high bits count how
-    /// often that index has been used.
+    /// The registered channels. The low 32 bits of a channel's number are its index in this array, and the high bits
+    /// count how often that index has been used.
     private var slots: [(number: UInt64, channel: Channel?)] = []
     private var freeSlots: [Int] = []
 

@@ -27,8 +27,8 @@ extension Node {
         if outcome != .refused {
             for leader in mirrorsAwaited(queues) { leader.wait(.control(newRequest())) }
         }
-        // Wait for the receivers even after a refusal, because only the answer closes the channel that a relay has
-        // opened for the message.
+        // Wait for other nodes and quorum queues even if a local queue has refused the message. A relay opens a channel
+        // for the message, and closes it only when the answer arrives.
         for receiver in queues.receivers {
             switch receiver {
             case .quorum(let quorum): quorum.answerWhenPublished(newRequest())

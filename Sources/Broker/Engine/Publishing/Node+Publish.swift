@@ -4,7 +4,7 @@ internal import WarrenJournal
 /// management API. Nothing here throws, because `Channel.receivePublish` and `Node+ControlPublish.swift` have already
 /// validated the message.
 extension Node {
-    /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
+    /// Counts a publish in the statistics, and takes the message to its queues; see `place`. The queues take over the
     /// reference to its record.
     @inline(__always) @discardableResult
     func publish(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
@@ -97,10 +97,11 @@ extension Node {
         let outcome = enqueue(localPublish, from: publisher)
         // Tell each outbox where the message that it has just received must go.
         for (outbox, ids) in targets {
+            // Only a client's committed message must be accepted by a full queue. Any other counts as a dead letter.
+            let mayBeRefused = !publisher.mustArrive(on: publish.route)
             let message = OutboxMessage(
                 sequence: outbox.messages.lastSequence, lifetime: publish.message.lifetime,
-                isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.mustArrive(on: publish.route),
-                targets: ids)
+                isPersistent: publish.message.isPersistent, isDeadLetter: mayBeRefused, targets: ids)
             if case .commit(let end, _) = publisher {
                 end.post(message, to: outbox, isDeadLetter: publish.route.kind == .deadLetter)
             } else if let committing {
@@ -113,7 +114,8 @@ extension Node {
         return outcome
     }
 
-    /// The outboxes for the queues that are not local. A home node's outbox comes with the ids of its queues.
+    /// The outboxes through which a publish reaches its queues that are not local: one for each quorum queue, and one
+    /// for each other node. `ids` lists the target queues on that node, and is empty for a quorum queue.
     private func outboxTargets(of publish: Publish) -> [(outbox: TransactionOutbox, ids: [UInt64])] {
         var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
         // The index in `targets` of each home node's outbox. Quorum queues are not listed, because each has its own
@@ -165,7 +167,8 @@ extension Node {
     private func isRefused(_ publish: Publish, from publisher: PublishOrigin) -> Bool {
         guard !publisher.mustArrive(on: publish.route) else { return false }
         if publish.route.kind == .keptDeadLetter {
-            // Such a dead letter can wait in its source queue, so a full queue refuses it in every overflow mode.
+            // An at-least-once dead letter can wait in its source queue, so a full queue refuses it in every overflow
+            // mode.
             return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
         }
         // Only a client's publish may trigger deliveries to make room, because other publishes can happen while a queue
@@ -181,7 +184,7 @@ extension Node {
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
         let acceptingQueues = publish.queues.filter { !$0.refuses(publish.message) }
         let deadLetteringQueues = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
-        // `count` assumed that every queue would take the message.
+        // `Node.count` has counted the message once for every queue, so subtract the queues that refuse it.
         publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - acceptingQueues.count)
         // As in RabbitMQ, a queue counts the publishes that it refuses too.
         for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
@@ -205,8 +208,8 @@ extension Node {
         // Nothing is journaled: the message is transient, or the node has no disk and only simulates the write.
         var mustBeDurable = false
         for queue in queues {
-            queue.enqueue(
-                record, bodyBytes: size, flags: message.isPersistent ? QueueEntry.persistent : 0, expiry: expiry)
+            let flags = message.isPersistent ? QueueEntry.persistent : 0
+            queue.enqueue(record, bodyBytes: size, flags: flags, expiry: expiry)
             if message.isPersistent, queue.isDurable { mustBeDurable = true }
         }
         if mustBeDurable { store.simulateWrite(byteCount: message.bodyBytes) }
@@ -245,11 +248,15 @@ extension Node {
             statistics.messages.returnUnroutable &+= 1
             channel.counters.returnUnroutable &+= 1
             channel.sendReturn(record)
-        } else if !route.replies.contains(where: { replyQueue(at: $0, in: route.virtualHost) != nil }) {
+        } else if !hasReplyConsumer(on: route) {
             statistics.messages.dropUnroutable &+= 1
             channel?.counters.dropUnroutable &+= 1
         }
         if let record = message.record { store.release(record) }
+    }
+
+    private func hasReplyConsumer(on route: CachedRoute) -> Bool {
+        route.replies.contains { replyQueue(at: $0, in: route.virtualHost) != nil }
     }
 }
 

@@ -17,7 +17,7 @@ struct Publish {
     }
 }
 
-/// What a full queue does with a message.
+/// The kind of a publish, which decides what a full queue does with the message.
 enum PublishKind: UInt16 {
     /// The queue follows its overflow mode, but always accepts a message of a committed transaction.
     case ordinary
@@ -69,7 +69,7 @@ enum PublishOrigin {
     @inline(__always)
     func mustArrive(on route: CachedRoute) -> Bool {
         guard case .commit(let end, _) = self else { return false }
-        // A commit without a channel is the node's own, not a client's.
+        // The node also makes commits of its own, for dead letters. Those have no channel.
         return end.channel != nil && route.kind == .ordinary
     }
 }
@@ -84,7 +84,7 @@ enum PublishOutcome: Hashable {
     case refused
 }
 
-/// A destination that is sent one copy of a message whose queues are not local.
+/// Another node or a quorum queue to which this node forwards a published message.
 enum Receiver {
     /// Another node, for some of its classic queues.
     case home(RelayedQueue, [Queue])
@@ -92,8 +92,8 @@ enum Receiver {
 }
 
 extension [Queue] {
-    /// The destinations to send a message to for those of the queues that are not local: one for each quorum queue, and
-    /// one for each group of classic queues that share a home node.
+    /// Where to forward a message so that it reaches those of these queues that are not local. Each quorum queue is one
+    /// receiver, and classic queues with the same home node share one.
     var receivers: [Receiver] {
         var homeGroups: [(first: RelayedQueue, queues: [Queue])] = []
         var quorumQueues: [Receiver] = []

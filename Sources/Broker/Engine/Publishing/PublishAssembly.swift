@@ -45,8 +45,9 @@ struct PublishAssembly {
         isTransactional: Bool = false
     ) throws(ProtocolException) {
         let lifetime = try Expiration.milliseconds(scan.expiration)
-        // For a relayed message, the publisher's own node has already handled the addresses.
-        guard scan.hasAddresses, route?.isRelayed == false else {
+        // For a message that another node has sent, the publisher's own node has already handled the addresses.
+        let isFromOwnClient = route?.isRelayed == false
+        guard scan.hasAddresses, isFromOwnClient else {
             try Self.checkHeader(bytes: payload.count)
             return begin(header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
         }
@@ -94,7 +95,7 @@ struct PublishAssembly {
         {
             bodyID = node.store.bodies.register(newRecord)
         }
-        // If the id is still 0, the body gets one later, should it be journaled after all.
+        // A body that was not registered keeps the id 0. It gets a real id if the message is journaled later.
         MessageRecord.setBodyID(bodyID, of: bytes, shape)
         for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
     }
@@ -166,7 +167,7 @@ struct PublishAssembly {
         return recordBytes + min(bodyBytes, MessageRecord.chunkCount(received) * Limits.chunkBytes)
     }
 
-    /// The message, once it is whole.
+    /// The assembled message. It is valid only once `isWhole` is true.
     var message: PublishedMessage {
         PublishedMessage(
             record: record, bodyBytes: bodyBytes, isPersistent: isPersistent, lifetime: lifetime,

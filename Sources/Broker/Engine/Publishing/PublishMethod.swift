@@ -10,9 +10,9 @@ struct PublishMethod {
     let isMandatory: Bool
     let isImmediate: Bool
 
-    /// Bytes of class id, method id and the reserved ticket before the key.
+    /// The size of the fields in front of the exchange name: the class id, the method id and the reserved ticket.
     private static let prefixBytes = 6
-    /// The length bytes of the exchange and of the routing key.
+    /// The exchange name and the routing key are each preceded by one length byte.
     private static let lengthBytes = 2
 
     /// Parses the payload of a `basic.publish` frame. The result points into `payload`, and must not outlive it.

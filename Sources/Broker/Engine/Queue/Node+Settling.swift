@@ -9,10 +9,9 @@ extension Node {
     @inline(__always)
     func acknowledge(_ entry: QueueEntry, of queue: Queue) {
         guard mayConfirmEarly else { return drop(entry, of: queue) }
-        if !entry.isCold, store.memory.references(to: entry.record) == 1 {
-            confirmEarly(store.memory.bytes(of: entry.record))
-        }
-        end(entry, of: queue)
+        let isInNoOtherQueue = !entry.isCold && store.memory.references(to: entry.record) == 1
+        if isInNoOtherQueue { confirmEarly(store.memory.bytes(of: entry.record)) }
+        removeForGood(entry, of: queue)
     }
 
     /// Whether an ack may confirm a publish that is not on disk yet. It may not during a commit; see `acknowledge`.
@@ -28,13 +27,12 @@ extension Node {
     func drop(_ entry: QueueEntry, of queue: Queue) {
         // Clear the record's publish number, so that an ack in another queue cannot confirm the publish early either.
         if !entry.isCold { MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: entry.record)) }
-        end(entry, of: queue)
+        removeForGood(entry, of: queue)
     }
 
-    /// Removes a message for good. If the queue is mirrored and the message is this node's own, the mirrors are told to
-    /// remove it too.
+    /// Frees a message, and tells the queue's mirrors to remove it too unless another node delivered it.
     @inline(__always)
-    private func end(_ entry: QueueEntry, of queue: Queue) {
+    private func removeForGood(_ entry: QueueEntry, of queue: Queue) {
         if let leader = queue.mirrorLeader, !entry.isRelayed { leader.ended(entry) }
         store.end(entry, of: queue)
     }

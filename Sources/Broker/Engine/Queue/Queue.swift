@@ -44,7 +44,8 @@ final class Queue {
     @exclusivity(unchecked) var unackedPersistentBytes = 0
     /// The number of unacknowledged deliveries that were made by another node or are stale; see `isStale`.
     @exclusivity(unchecked) var relayedUnacked = 0
-    /// Marks the deliveries of this node's current term as leader: 0 or `QueueEntry.oddTerm`.
+    /// The flag that this node sets on its deliveries: 0 or `QueueEntry.oddTerm`. It flips whenever the node stops
+    /// leading the queue, so that `isStale` can recognise earlier deliveries.
     @exclusivity(unchecked) var termFlag: UInt32 = 0
     /// Messages that were taken for a `basic.get` or for the management API, and have not been handed to a client yet.
     var pendingGets = 0
@@ -190,12 +191,14 @@ final class Queue {
         case .classic:
             // The queue is on this node, so there is nothing to send, unless it is mirrored and its leader has changed.
             guard mirroring != nil else { return true }
-            guard delivery.entry.isRelayed else { return !isStale(delivery.entry) }
+            let wasDeliveredHere = !delivery.entry.isRelayed
+            if wasDeliveredHere { return !isStale(delivery.entry) }
             // The previous leader made the delivery, so settling it there does not affect this node's messages.
             _ = channel.settleRelayed(delivery, settlement)
             return false
         case .relayed(let relayed):
             let deliveringNode = channel.settleRelayed(delivery, settlement)
+            // The settlement takes effect only if the node that made the delivery still leads the queue.
             return deliveringNode == relayed.home
         case .quorum(let quorum): return quorum.settle(delivery, settlement)
         }
@@ -224,8 +227,10 @@ final class Queue {
         // If the message cannot be put back here, just release it. Another node requeues the deliveries that it made,
         // and a deleted queue accepts no messages.
         guard let classic, !isDeleted, !entry.isRelayed else {
-            // Unlike `drop`, `forget` reports no removal to the journal or the mirrors.
-            return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
+            if mirroring == nil { return node.drop(entry, of: self) }
+            // In a mirrored queue the current leader may still have the message, so only free it, without reporting a
+            // removal to the journal or the mirrors.
+            return node.store.forget(entry)
         }
         classic.putBack(entry)
     }
@@ -236,7 +241,7 @@ final class Queue {
     /// may be gone by then.
     var subscribed: [Consumer] { consumers.all.filter { !$0.isCancelled } }
 
-    /// Whether an exclusive consumer has the queue. Such a consumer is always the only one.
+    /// An exclusive consumer is always the only one, so only the first needs to be checked.
     var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
 
     /// Whether unacknowledged deliveries or consumers refer to the queue. These references do not retain the queue, so

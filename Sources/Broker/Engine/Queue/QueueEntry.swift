@@ -21,9 +21,8 @@ struct QueueEntry: BitwiseCopyable {
     /// Bit in `flags`: another node delivered the message; see `init(deliveryTag:relay:record:bodyBytes:flags:)`. Also
     /// set for `disowned` deliveries.
     static let relayed: UInt32 = 64
-    /// Bit in `flags` of an unacknowledged delivery: the parity of the leadership term in which this node made the
-    /// delivery. The queue's `termFlag` flips each time this node stops leading it, so a mismatch reveals a stale
-    /// delivery.
+    /// Bit in `flags` of an unacknowledged delivery: the value of `Queue.termFlag` when the delivery was made. That
+    /// flag flips each time this node stops leading the queue, so a mismatch shows that the delivery is stale.
     static let oddTerm: UInt32 = 128
     /// The bits of `flags` from this position upwards hold the low 24 bits of the number of the journal segment that
     /// contains the message. These identify the segment, because a journal never has that many segments at once.
@@ -32,7 +31,8 @@ struct QueueEntry: BitwiseCopyable {
     /// The `expiry` of a message that does not expire.
     static let never = UInt64.max
 
-    /// The bits of a sequence from this position upwards hold the level. The bits below it hold the arrival number.
+    /// The bits of a sequence from this position upwards hold the priority level. The bits below it hold the arrival
+    /// number.
     static let levelShift: UInt64 = 54
 
     /// Identifies the message in its queue and determines its position: lower sequences are delivered first. A requeued
@@ -47,7 +47,8 @@ struct QueueEntry: BitwiseCopyable {
     /// Bytes of the body, for the queue's statistics.
     let bodyBytes: UInt32
     var flags: UInt32
-    /// Holds `expiry`, `relay` or `subscription`. An entry has only one of them, and must fit into 32 bytes.
+    /// The storage for `expiry`, `relay` or `subscription`. They share one field so that an entry fits into 32 bytes;
+    /// no entry needs more than one of them.
     private let detail: UInt64
 
     /// A message whose record is in memory.
@@ -98,7 +99,10 @@ struct QueueEntry: BitwiseCopyable {
     var expiry: UInt64 { detail }
     /// The number of the relay that brought the delivery; nil if none did.
     @inline(__always)
-    var relay: UInt64? { isRelayed && detail != Self.noRelay ? detail : nil }
+    var relay: UInt64? {
+        guard isRelayed, detail != Self.noRelay else { return nil }
+        return detail
+    }
     /// For a delivery of a quorum queue: the id of its `QuorumSubscription`.
     var subscription: UInt64 { detail }
 
@@ -128,7 +132,8 @@ struct QueueEntry: BitwiseCopyable {
     var isRelayed: Bool { flags & Self.relayed != 0 }
     @inline(__always)
     var isJournaled: Bool { flags & Self.journaled != 0 }
-    /// Whether the message survives a restart, so that its removal must be journaled.
+    /// Whether the message survives a restart, because it is journaled and not merely `spilled`. The removal of such a
+    /// message must be journaled too.
     @inline(__always)
     var survives: Bool { flags & (Self.journaled | Self.spilled) == Self.journaled }
     /// The number of body bytes in the message's own journal record. It is 0 for a chunked body, whose chunks are

@@ -20,10 +20,10 @@ extension QueueLimits {
             merged.deadLettersRefused = overflow == "reject-publish-dlx"
         }
         if policy.doubt != nil {
-            // It is unknown which policy applies, and the correct one might keep or dead-letter messages. So the queue
-            // must not drop any because of its arguments alone: it refuses publishes when it is full, and ignores the
-            // TTL and `expires` arguments. The length limit and an operator policy's TTLs still apply, so that a client
-            // cannot evade them by its choice of a queue name.
+            // It is unknown which policy applies, and the correct one might keep or dead-letter messages. To lose
+            // nothing, the queue refuses publishes when it is full, and ignores its TTL and `expires` arguments. The
+            // length limit and an operator policy's TTLs still apply, because a client could otherwise evade them by
+            // choosing a queue name that causes this doubt.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
             merged.messageTTL = Self.shorter(nil, policy.number("message-ttl"))
@@ -99,6 +99,6 @@ extension Queue {
         // and check the length.
         classic.lifetimeChanged()
         classic.deadLetterRejected()
-        classic.noteLength()
+        classic.checkLengthLimit()
     }
 }

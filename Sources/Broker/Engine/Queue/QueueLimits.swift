@@ -19,7 +19,6 @@ struct QueueLimits: Hashable {
 
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
 
-    /// Whether a queue with this many messages and bytes exceeds a limit.
     func isOver(count: Int, bytes: Int) -> Bool {
         if let maxLength, count > maxLength { return true }
         if let maxBytes, bytes > maxBytes { return true }

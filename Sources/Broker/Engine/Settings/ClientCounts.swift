@@ -26,7 +26,7 @@ struct ClientCounts {
     private var ofPeers: [UInt32: [Key: Int]] = [:]
     /// Counts that may have to be sent to the other nodes.
     private var changed: Set<Key> = []
-    /// Whether there are other nodes.
+    /// Whether this node is in a cluster, and so must tell the other nodes its counts.
     let isShared: Bool
 
     init(isShared: Bool) { self.isShared = isShared }

@@ -36,7 +36,9 @@ extension Connection {
     /// remembers the last connection that passed, until the settings or the topology change.
     @inline(__always)
     func checkPublish(_ publish: PublishMethod, on route: CachedRoute?) throws(ProtocolException) {
-        guard route?.lastAuthorizedConnection != id, !isRelay else { return }
+        let isAlreadyAuthorized = route?.lastAuthorizedConnection == id
+        // A relayed publish has been checked by the client's own node.
+        if isAlreadyAuthorized || isRelay { return }
         let rights = rights
         if !rights.publishesAnywhere {
             try rights.checkPublish(
@@ -51,7 +53,8 @@ extension Connection {
         try rights.checkPublish(to: route.exchange.name, copies: copies.map { String(decoding: $0, as: UTF8.self) })
     }
 
-    /// Updates this connection's share of `ClientCounts`, after it or one of its channels has opened or closed.
+    /// Updates the node's counts of connections and channels, after this connection or one of its channels has opened
+    /// or closed. `counted` holds what the connection has contributed to them so far.
     func recount(isOpen: Bool = true) {
         guard !isRelay else { return }
         let current = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)

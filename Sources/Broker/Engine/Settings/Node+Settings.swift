@@ -4,7 +4,8 @@ internal import WarrenManagementModel
 
 /// Applies changes of settings, and lists the changes that recreate the current ones.
 extension Node {
-    /// The name of the cluster. A single node has one too.
+    /// The name set by the `cluster_name` global parameter. It defaults to "warren" in a cluster, and to the node's own
+    /// name on a single node.
     var clusterName: String {
         if case .globalParameter(let parameter)? = topology.settings[.globalParameter, GlobalParameter.clusterName],
             let name = parameter.value.stringValue
@@ -20,8 +21,10 @@ extension Node {
     func set(_ setting: Setting) throws(ProtocolException) -> NodeAnswer {
         let id = setting.id
         if id.kind == .vhost { topology.addVirtualHost(named: id.vhost, permittingGuest: false) }
-        // A permission may have been stored just after its user was deleted. A new user of that name must not get it.
-        if id.kind == .user, !topology.settings.has(.user, id.name) { topology.clearLimitsAndPermissions(of: id.name) }
+        // A new user must not inherit the permissions of a deleted user with the same name. One can be left over if it
+        // was stored just after that user's deletion.
+        let isNewUser = id.kind == .user && !topology.settings.has(.user, id.name)
+        if isNewUser { topology.clearLimitsAndPermissions(of: id.name) }
         try change(id) { $0.set(setting) }
         return .done
     }
@@ -71,7 +74,8 @@ extension Node {
     /// its permission was deleted, they include that deletion, because both exist by default when a replay starts.
     func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
         let table = host?.settings ?? topology.settings
-        let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
+        let guestKind: Setting.Kind = host == nil ? .user : .permission
+        let guest = Setting.ID(guestKind, vhost: host?.name ?? "", name: Users.guest)
         let guestRemoval: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
         let changes = guestRemoval + table.all.map(TopologyChange.setSetting)
         return changes.map { (topology.index, $0) }

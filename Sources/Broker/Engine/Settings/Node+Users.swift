@@ -5,7 +5,7 @@ internal import WarrenManagementModel
 extension Node {
     /// The user of this name; nil if there is none. A configured user takes precedence over a stored one.
     func user(named name: String) -> UserInfo? {
-        if let fixed = configuration.users.user(named: name) { return fixed }
+        if let configuredUser = configuration.users.user(named: name) { return configuredUser }
         if case .user(let user)? = topology.settings[.user, name] { return user }
         return nil
     }
@@ -30,7 +30,7 @@ extension Node {
 }
 
 extension Users {
-    /// A user of the configuration.
+    /// The user of this name in the node's configuration; nil if there is none. All such users are administrators.
     func user(named name: String) -> UserInfo? {
         fixed.first { $0.name.exact == name.exact }.map { UserInfo(administrator: $0.name, $0.hash) }
     }
@@ -39,9 +39,10 @@ extension Users {
     /// node's configuration may do everything, unless a stored permission says otherwise. `isStored` is whether the
     /// broker's settings have this user. A permission whose user exists in neither place is ignored.
     func permission(of name: String, in vhost: String, _ settings: SettingTable, isStored: Bool) -> PermissionInfo? {
-        let isFixed = fixed.contains { $0.name.exact == name.exact }
-        if isStored || isFixed, case .permission(let permission)? = settings[.permission, name] { return permission }
-        return isFixed ? PermissionInfo(user: name, vhost: vhost) : nil
+        let isConfigured = fixed.contains { $0.name.exact == name.exact }
+        let userExists = isStored || isConfigured
+        if userExists, case .permission(let permission)? = settings[.permission, name] { return permission }
+        return isConfigured ? PermissionInfo(user: name, vhost: vhost) : nil
     }
 }
 

@@ -11,15 +11,15 @@ final class Rights {
         private let pattern: Pattern?
         let allowsAll: Bool
 
-        /// Compiles a regular expression, where an empty one stands for `^$`. Nil allows nothing. So does an invalid
-        /// expression, although those are refused when a permission is set.
+        /// Compiles a permission's regular expression. An empty one stands for `^$`. The rule allows nothing if `text`
+        /// is nil or invalid.
         init(_ text: String?) {
             allowsAll = text == ".*"
             pattern = allowsAll ? nil : text.flatMap { try? Pattern($0.isEmpty ? "^$" : $0) }
         }
 
-        /// Whether the rule allows `name`. Text that is too long to be an AMQP name, as an argument or a URL can hold,
-        /// matches no expression. The steps that matching takes are deducted from `budget`.
+        /// Whether the rule allows `name`. A name that is longer than AMQP permits, which can come from an argument or
+        /// a URL, matches no expression. The steps that matching takes are deducted from `budget`.
         func allows(_ name: String, budget: inout Pattern.Budget) throws(Pattern.LimitReached) -> Bool {
             guard let pattern else { return allowsAll }
             guard name.utf8.count <= Limits.shortStringBytes else { return false }
@@ -43,7 +43,7 @@ final class Rights {
     private var lastWritableExchange: Destination?
     /// How many more pattern-matching steps the current check may spend.
     private var budget = Pattern.Budget()
-    /// The topic permissions that were needed so far, by exchange.
+    /// A cache of the user's compiled topic permissions, by exchange name.
     private var topics = NameTable<(write: Rule, read: Rule)>()
 
     init(of user: String, in host: VirtualHost, node: Node) {
@@ -68,12 +68,12 @@ final class Rights {
         case .declareExchange(let name, _, let flags, _):
             try check(
                 declaring: .exchange(name), flags.arguments, currentArguments: host.exchanges[name]?.settings.arguments,
-                target: ExchangeArguments.alternate)
+                exchangeArgument: ExchangeArguments.alternate)
         case .declareQueue(let name, let settings, _):
             try check(
                 declaring: .queue(name), settings.arguments,
                 currentArguments: host.queuesByName[name]?.settings.arguments,
-                target: DeadLetterTarget.exchangeArgument)
+                exchangeArgument: DeadLetterTarget.exchangeArgument)
         case .deleteExchange(let name, _): try check(configure, .exchange(name))
         case .deleteQueue(let name, _, _): try check(configure, .queue(name))
         case .purgeQueue(let name), .consume(let name, _, _), .get(let name, _): try check(read, .queue(name))
@@ -99,16 +99,17 @@ final class Rights {
         for key in copies { try check(key: key, on: exchange, isPublish: true) }
     }
 
-    /// Throws unless the user may declare a queue or an exchange. `target` is the name of the argument that sets its
-    /// dead-letter or alternate exchange. Setting that argument also requires read permission on the object and write
-    /// permission on that exchange, unless the existing object (`currentArguments`) already has the same value.
+    /// Throws unless the user may declare a queue or an exchange. `exchangeArgument` is the name of the argument that
+    /// sets its dead-letter or alternate exchange. Setting that argument also requires read permission on the object
+    /// and write permission on that exchange, unless the existing object (`currentArguments`) already has the same
+    /// value.
     private func check(
-        declaring object: Destination, _ arguments: FieldTable, currentArguments: FieldTable?, target: String
+        declaring object: Destination, _ arguments: FieldTable, currentArguments: FieldTable?, exchangeArgument: String
     ) throws(ProtocolException) {
         try check(configure, object)
-        guard case .bytes(let exchange)? = arguments[target], currentArguments?[target] != arguments[target] else {
-            return
-        }
+        guard case .bytes(let exchange)? = arguments[exchangeArgument] else { return }
+        let isUnchanged = currentArguments?[exchangeArgument] == arguments[exchangeArgument]
+        if isUnchanged { return }
         try check(read, object)
         try check(write, .exchange(String(decoding: exchange, as: UTF8.self)))
     }

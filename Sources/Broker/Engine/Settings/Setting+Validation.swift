@@ -5,7 +5,7 @@ internal import WarrenPattern
 
 /// Checks settings before they are stored, using RabbitMQ's error messages where it has them.
 extension Setting {
-    /// The settings that an operator policy may have (RabbitMQ 3.10, `rabbit_policies`).
+    /// The keys that an operator policy's definition may have (RabbitMQ 3.10, `rabbit_policies`).
     private static let operatorKeys = [
         "expires", "message-ttl", "max-length", "max-length-bytes", "max-in-memory-length", "max-in-memory-bytes",
         "delivery-limit",

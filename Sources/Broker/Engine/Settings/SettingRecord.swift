@@ -23,7 +23,7 @@ enum SettingRecord {
         writer.write(FieldTable(fields(of: setting)))
     }
 
-    /// What a setting holds besides its ID.
+    /// The values of a setting, without its ID, as they are stored in the record's field table.
     static func fields(of setting: Setting) -> [String: JSONValue] {
         switch setting {
         case .user(let user):

@@ -14,9 +14,9 @@ final class CompactionPass {
     private var contents: SegmentContents?
     private var nextRecord = 0
     /// Whether a segment could not be emptied, because a message in it was not found.
-    private var hasLeftSome = false
+    private var hasLeftSegments = false
     private var copiedBytes = 0
-    /// `MessageStore.keptBytes` when the pass began.
+    /// The store's estimate of the journal bytes that messages need, at the time when the pass began.
     let keptBytes: Int
     /// Unacknowledged deliveries whose messages are in the current segment.
     private var unackedDeliveries: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
@@ -38,7 +38,7 @@ final class CompactionPass {
 
     /// One queue's copy of a journaled message that is still needed: its identifier, its holder and its expiry in that
     /// queue.
-    private typealias NeededName = (name: MessageName, holder: Holder, wallExpiry: UInt64)
+    private typealias NeededCopy = (name: MessageName, holder: Holder, wallExpiry: UInt64)
 
     init(_ segments: [SegmentSize], keptBytes: Int, compactsAllSegments: Bool) {
         self.segments = segments[...]
@@ -73,10 +73,10 @@ final class CompactionPass {
     /// if no segment is left, the journal is small enough by now, or the store has failed.
     private func beginSegment(in node: Node) {
         while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { moveToNextSegment() }
-        guard let size = segments.first,
-            compactsAllSegments || !node.store.space.isSmallEnough(withoutSegmentsBefore: size.segment),
-            node.store.failure == nil
-        else { return end(in: node) }
+        guard let size = segments.first else { return end(in: node) }
+        let hasFreedEnough =
+            !compactsAllSegments && node.store.space.isSmallEnough(withoutSegmentsBefore: size.segment)
+        if hasFreedEnough || node.store.failure != nil { return end(in: node) }
         guard node.store.space.mayCopy(size.bytes) else {
             // Wait for disk space instead of ending the pass. Only a complete pass corrects the estimate of how many
             // bytes are needed, and without that the next pass would copy the same records in vain.
@@ -98,7 +98,8 @@ final class CompactionPass {
     /// Ends the pass. The copied bytes are reported only if all segments were visited, because `JournalSpace` takes
     /// them as the size of everything that is still needed.
     private func end(in node: Node) {
-        node.store.space.ended(self, hasLeftSome: hasLeftSome, copiedBytes: segments.isEmpty ? copiedBytes : nil)
+        node.store.space.ended(
+            self, hasLeftSegments: hasLeftSegments, copiedBytes: segments.isEmpty ? copiedBytes : nil)
     }
 
     private func moveToNextSegment() {
@@ -144,10 +145,10 @@ final class CompactionPass {
         var recordBudget = node.sliceLimit(Limits.rewrittenPerSlice)
         var byteBudget = Limits.rewrittenBytesPerSlice
         while nextRecord < contents.recordCount, recordBudget > 0, byteBudget > 0 {
-            let written = contents.withRecord(nextRecord) { copyIfNeeded($0, in: node) }
-            byteBudget -= written.bytes
+            let cost = contents.withRecord(nextRecord) { copyIfNeeded($0, in: node) }
+            byteBudget -= cost.bytesWritten
             // A record costs one unit for each queue entry that was looked up, and at least one.
-            recordBudget -= max(1, written.names)
+            recordBudget -= max(1, cost.lookups)
             nextRecord += 1
         }
         copiedBytes += Int(node.store.journal.appended.rawValue - start.rawValue)
@@ -167,23 +168,23 @@ final class CompactionPass {
         attempt += 1
         step = .begin
         if attempt == Limits.rewritingAttempts {
-            hasLeftSome = true
+            hasLeftSegments = true
             moveToNextSegment()
         }
     }
 
     /// Copies a record if it is still needed. Returns how many bytes were written, and how many queue entries were
     /// looked up.
-    private func copyIfNeeded(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
+    private func copyIfNeeded(_ record: JournalRecord, in node: Node) -> (bytesWritten: Int, lookups: Int) {
         if record.kind == RecordKind.chunk.rawValue { return (node.store.bodies.rewriteChunk(record), 1) }
         guard let publish = PublishRecord(record) else { return (0, 0) }
-        let neededNames = neededNames(in: publish, at: record.location, in: node)
-        guard !neededNames.isEmpty else { return (0, publish.nameCount) }
+        let neededCopies = neededCopies(in: publish, at: record.location, in: node)
+        guard !neededCopies.isEmpty else { return (0, publish.nameCount) }
         // The copy of a transaction's publish is an ordinary publish.
         let kind: RecordKind = record.kind == RecordKind.transient.rawValue ? .transient : .publish
-        let location = node.store.journal(copyOf: publish, as: kind, for: neededNames.map { ($0.name, $0.wallExpiry) })
+        let location = node.store.journal(copyOf: publish, as: kind, for: neededCopies.map { ($0.name, $0.wallExpiry) })
         let bodyBytes = publish.shape.bodyBytes
-        for (name, holder, _) in neededNames {
+        for (name, holder, _) in neededCopies {
             node.store.keep(bodyBytes: bodyBytes, in: location.segment)
             node.store.unkeep(bodyBytes: bodyBytes, in: record.location.segment)
             moveEntry(name, of: holder, from: record.location, to: location, in: node)
@@ -204,15 +205,15 @@ final class CompactionPass {
     }
 
     /// Returns the copies of a journaled message, one per queue, that a queue or a channel still holds.
-    private func neededNames(in publish: PublishRecord, at location: JournalLocation, in node: Node) -> [NeededName] {
-        var neededNames: [NeededName] = []
+    private func neededCopies(in publish: PublishRecord, at location: JournalLocation, in node: Node) -> [NeededCopy] {
+        var neededCopies: [NeededCopy] = []
         for index in 0..<publish.nameCount {
             let name = publish.name(index)
             if let holder = holder(of: name, location, in: node), usesSameBody(of: publish, name, holder, in: node) {
-                neededNames.append((name, holder, publish.expiry(index)))
+                neededCopies.append((name, holder, publish.expiry(index)))
             }
         }
-        return neededNames
+        return neededCopies
     }
 
     /// Returns the entry with the message's new journal location, and updates the record in memory if there is one.
@@ -225,7 +226,8 @@ final class CompactionPass {
             if recordedLocation == old {
                 MessageRecord.setLocation(new, of: bytes)
             } else if recordedLocation != new {
-                // The message was copied to another location for other queues, and the record cannot store both.
+                // The record is shared with other queues, for which the message was copied to a different location. It
+                // can store only one location, so it now stores none.
                 MessageRecord.setLocation(.none, of: bytes)
             }
         }
@@ -261,7 +263,7 @@ final class CompactionPass {
             }
         guard let entry, !entry.isCold else { return false }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
-        return MessageRecord.bodyID(of: bytes, MessageRecord.shape(of: bytes))
-            == publish.bodyID
+        let currentBodyID = MessageRecord.bodyID(of: bytes, MessageRecord.shape(of: bytes))
+        return currentBodyID == publish.bodyID
     }
 }

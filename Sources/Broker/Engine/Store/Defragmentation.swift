@@ -82,7 +82,7 @@ final class Defragmentation {
         guard store.memory.isWorthRelocating(entry.record) else { return nil }
         let id = MessageRecord.bodyID(of: oldBytes, shape)
         let record = relocate(entry.record)
-        // A body that has been journaled has an id, which must now lead to the new record.
+        // A journaled body has a non-zero id, and `store.bodies` must now map that id to the new record.
         if id != 0 { store.bodies[id] = record }
         return entry.warmed(at: record)
     }
@@ -107,8 +107,8 @@ final class Defragmentation {
     func unshared(_ entry: QueueEntry) -> QueueEntry? {
         guard store.memory.references(to: entry.record) > 1 else { return entry }
         let oldBytes = store.memory.bytes(of: entry.record)
-        // Do not copy the record while its publisher waits for the disk. The publish is confirmed early if all queues
-        // release the record first, and a copy would make the reference count too low.
+        // Do not copy the record while its publisher waits for the disk. A publish is confirmed early once no queue
+        // refers to its record any more, and a queue that holds a copy would go unnoticed.
         let hasPublisher = MessageRecord.publish(of: oldBytes).publisher != 0
         let isOnDisk = MessageRecord.location(of: oldBytes) < store.journal.readable
         if hasPublisher, !isOnDisk { return nil }
@@ -124,8 +124,8 @@ final class Defragmentation {
     }
 }
 
-/// The progress of a pass through a queue: the sequence number of the last visited message in each of the queue's two
-/// lists.
+/// How far defragmentation has got in one classic queue: the sequence of the last message visited in
+/// `ClassicQueue.sorted`, and of the last one visited in `ClassicQueue.ready`.
 struct DefragmentationCursor {
     var sorted: UInt64 = 0
     var ready: UInt64 = 0

@@ -4,19 +4,18 @@ internal import WarrenJournal
 /// An event that waits until the journal is durable up to a position.
 struct DurabilityWaiter {
     enum Event {
-        /// Confirms a run of publishes.
         case confirms(ConfirmRun)
         /// Answers the request for a topology change.
         case answer(Origin, NodeAnswer)
         /// Continues a transaction's commit.
         case commit(TransactionEnd)
-        /// An outbox may hand over its transactions up to this number.
+        /// Lets an outbox send its transactions up to this number.
         case posted(TransactionOutbox, UInt64)
-        /// A Raft group's records are durable.
+        /// Tells a Raft replica that its records are durable.
         case raft(RaftReplica, RaftDurability)
-        /// A mirror may acknowledge an operation of its leader.
+        /// Lets a mirror acknowledge an operation to its leader.
         case mirrored(Mirror, session: UInt64, operation: UInt64)
-        /// The dead letter of a mirrored queue's message is on the disk.
+        /// Reports that a message which a mirrored queue has dead-lettered is on disk.
         case deadLetter(MirroredDeadLetter)
     }
 

@@ -6,11 +6,12 @@ internal import WarrenJournal
 final class Eviction {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
-    /// The position of the queue whose turn it is, in the node's list.
+    /// The index in `Topology.queues.slots` of the queue to evict messages from next.
     private var nextQueue = 0
     /// Whether a pass over the unacknowledged deliveries is under way.
     private var isEvictingUnacked = false
-    /// The period in which the last such pass was due. A period lasts `Limits.evictionWindows` memory checks.
+    /// The period in which a pass over the unacknowledged deliveries was last due. A period lasts
+    /// `Limits.evictionWindows` memory checks.
     private var lastPeriod: UInt64 = 0
 
     init(_ store: MessageStore) { self.store = store }
@@ -20,18 +21,18 @@ final class Eviction {
     func evictSome() -> Bool {
         let node: Node = store.node
         var budget = node.sliceLimit(Limits.evictedPerTick)
-        let hasMore = node.rollForward.evict(&budget)
+        let outboxesHaveMore = node.rollForward.evict(&budget)
         let queues = node.topology.queues.slots
-        guard !queues.isEmpty else { return hasMore }
+        guard !queues.isEmpty else { return outboxesHaveMore }
         // Each queue keeps its first messages in memory. Together they may use at most half of the eviction threshold.
         let warmBytesPerQueue = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
         for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
-            nextQueue = nextQueue < queues.count ? nextQueue : 0
+            if nextQueue >= queues.count { nextQueue = 0 }
             let queueHasMore = queues[nextQueue]?.stored?.evict(keeping: warmBytesPerQueue, budget: &budget) ?? false
             if queueHasMore { return true }
             nextQueue += 1
         }
-        return hasMore
+        return outboxesHaveMore
     }
 
     /// Evicts unacknowledged messages over several ticks, once every `Limits.evictionWindows` memory checks. `number`
@@ -48,9 +49,9 @@ final class Eviction {
         isEvictingUnacked = true
         store.node.visitUnacked(
             { [self] _, entry, _, _, _ in
-                guard entry.isJournaled, !entry.isCold, let newEntry = evicted(entry), newEntry.isCold else {
-                    return nil
-                }
+                guard entry.isJournaled, !entry.isCold else { return nil }
+                // The delivery's entry is replaced only if its message has really left memory.
+                guard let newEntry = evicted(entry), newEntry.isCold else { return nil }
                 return newEntry
             },
             finished: { [self] _ in isEvictingUnacked = false })

@@ -7,7 +7,7 @@ internal import WarrenJournal
 final class JournalSpace {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
-    /// Segments to remove once the journal is durable up to a position.
+    /// A planned removal: the segments up to `last` are removed once the journal is durable up to the position `at`.
     private var removal: (last: UInt64, at: JournalPosition)?
     /// If recovery found damage, the journal's last segment at that time. Nil once all segments up to it have been
     /// removed.
@@ -15,7 +15,8 @@ final class JournalSpace {
     private var pass: CompactionPass?
     /// The size that the journal must exceed before the next pass may begin.
     private var nextPassBytes = 0
-    /// Bytes that the last whole pass has copied, and `MessageStore.keptBytes` when it began.
+    /// How many bytes the last complete compaction pass copied, and the value of `MessageStore.keptBytes` when that
+    /// pass began.
     private var lastPass = (copiedBytes: 0, keptBytes: 0)
 
     init(_ store: MessageStore) { self.store = store }
@@ -50,8 +51,8 @@ final class JournalSpace {
         guard let lastSegment = lastEmptySegment else { return compact() }
         // Until this node has joined its Raft groups, any segment may hold records of theirs.
         guard !node.storedGroups.isHeld else { return }
-        // Keep the newest whole copy of the topology, each Raft group's last snapshot, and everything after them. A
-        // cluster's topology is a Raft group.
+        // A floor is the oldest segment that must be kept: the one with the newest whole copy of the topology, or with
+        // a Raft group's last snapshot. In a cluster the topology is a Raft group, and needs no floor of its own.
         let topologyFloor = node.cluster == nil ? store.topology.floor : .max
         let floor = min(topologyFloor, node.replicas.floor ?? .max)
         let lastRemovable = store.journal.segmentSizes.last { $0.segment <= lastSegment && $0.segment < floor }
@@ -119,8 +120,9 @@ final class JournalSpace {
         pass?.tryAgain(in: node)
         // Do not begin during a commit or while the node is still starting. Messages may not be in their queues yet,
         // and the pass would not find them.
-        guard pass == nil, store.openCommits == 0, !node.storedGroups.isHeld, node.cluster?.recovered.isEmpty ?? true
-        else { return }
+        let hasUnrestoredMessages = node.cluster?.recovered.isEmpty == false
+        let isStarting = node.storedGroups.isHeld || hasUnrestoredMessages
+        guard pass == nil, store.openCommits == 0, !isStarting else { return }
         let journalBytes = store.journal.byteCount
         let isWorthIt = damagedThrough != nil || journalBytes > allowance
         let isDue = isWorthIt && journalBytes > nextPassBytes
@@ -158,10 +160,10 @@ final class JournalSpace {
     func isRunning(_ pass: CompactionPass) -> Bool { self.pass === pass }
 
     /// Records the end of a compaction pass. `copiedBytes` is nil if the pass did not look at all segments.
-    func ended(_ pass: CompactionPass, hasLeftSome: Bool, copiedBytes: Int?) {
+    func ended(_ pass: CompactionPass, hasLeftSegments: Bool, copiedBytes: Int?) {
         self.pass = nil
         if let copiedBytes { lastPass = (copiedBytes, pass.keptBytes) }
         // If some segments could not be emptied, try again only when the journal has grown by a segment.
-        nextPassBytes = hasLeftSome ? store.journal.byteCount + node.configuration.segmentBytes : 0
+        nextPassBytes = hasLeftSegments ? store.journal.byteCount + node.configuration.segmentBytes : 0
     }
 }

@@ -7,7 +7,7 @@ internal import WarrenJournal
 final class LargeBodies {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
-    /// The records of the messages whose chunks are in the journal, by the ids of their bodies.
+    /// Maps the id of each journaled body to the in-memory record of its message.
     private var records: [UInt64: RecordPosition] = [:]
     private var lastID: UInt64 = 0
     /// Chunks that are being read from disk, and the callbacks that wait for each.
@@ -15,7 +15,7 @@ final class LargeBodies {
 
     init(_ store: MessageStore) { self.store = store }
 
-    /// Whether the journal holds no body of a message.
+    /// Whether no message has a chunked body in the journal.
     var isEmpty: Bool { records.isEmpty }
 
     /// The record of the message that has the body with this id.
@@ -164,10 +164,11 @@ final class LargeBodies {
     private func copyChunk(from journalRecord: JournalRecord, _ index: Int, ofBody id: UInt64, byteCount count: Int)
         -> RecordPosition?
     {
-        guard journalRecord.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(journalRecord.payload),
-            chunk.body == id,
-            chunk.index == UInt64(index), chunk.bytes.count == count, let start = chunk.bytes.baseAddress
-        else { return nil }
+        guard journalRecord.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(journalRecord.payload) else {
+            return nil
+        }
+        let isExpectedChunk = chunk.body == id && chunk.index == UInt64(index) && chunk.bytes.count == count
+        guard isExpectedChunk, let start = chunk.bytes.baseAddress else { return nil }
         let memory = store.memory.allocate(count)
         store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
         return memory
@@ -177,15 +178,15 @@ final class LargeBodies {
     func evictChunk(_ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape) {
         let bytes = store.memory.bytes(of: record)
         var chunk = MessageRecord.chunk(index, of: bytes, shape)
-        guard let memory = chunk.memory, chunk.location != .none, chunk.location < store.journal.readable else {
-            return
-        }
+        guard let memory = chunk.memory else { return }
+        let isOnDisk = chunk.location != .none && chunk.location < store.journal.readable
+        guard isOnDisk else { return }
         store.memory.release(memory)
         chunk.memory = nil
         MessageRecord.setChunk(index, to: chunk, of: bytes, shape)
     }
 
-    /// Frees the memory of all chunks of a body that are on disk.
+    /// Frees the memory of each chunk of a body, provided that the chunk is on disk.
     func evictChunks(of record: RecordPosition) {
         let shape = store.shape(of: record)
         for index in 0..<shape.chunkCount { evictChunk(index, of: record, shape) }

@@ -15,23 +15,23 @@ internal import WarrenJournal
 /// The key, header and body are stored in wire format, so a delivery needs only three memory copies. The journal stores
 /// everything after the first 24 bytes unchanged, so journaling needs only one.
 enum MessageRecord {
-    /// Bytes of the fields that exist only in memory.
+    /// The size of `MemoryFields`, with which a record begins.
     static let memoryBytes = 24
-    /// Bytes of the other fixed fields.
+    /// The size of `FixedFields`, which follow the `MemoryFields`.
     static let fixedBytes = 16
-    /// Bytes of the id that stands in for a chunked body.
+    /// The size of the id that a record stores in place of a chunked body.
     private static let bodyIDBytes = 8
     /// Bit in the flags: the body is stored in chunks.
     static let chunked: UInt16 = 1
 
-    /// The fields that exist only in memory.
+    /// The first fields of a record, which are never journaled.
     struct MemoryFields: BitwiseCopyable {
         var location = JournalLocation.none
         var publish: UInt64 = 0
         var publisher: UInt64 = 0
     }
 
-    /// The other fixed fields. The journal stores them in their memory layout.
+    /// The sizes and flags of a record. The journal stores them exactly as they are laid out in memory.
     struct FixedFields: BitwiseCopyable {
         let bodyBytes: UInt64
         let headerBytes: UInt32
@@ -59,8 +59,9 @@ enum MessageRecord {
     /// Bytes of a whole record in memory, without the body's chunks.
     @inline(__always)
     static func byteCount(key: Int, header: Int, body: Int, isChunked: Bool) -> Int {
-        memoryBytes + fixedBytes + key + header
-            + (isChunked ? bodyIDBytes + chunkCount(body) * MemoryLayout<Chunk>.stride : body)
+        // In place of a chunked body, the record holds the body's id and a table of its chunks.
+        let bodyPart = isChunked ? bodyIDBytes + chunkCount(body) * MemoryLayout<Chunk>.stride : body
+        return memoryBytes + fixedBytes + key + header + bodyPart
     }
 
     static func chunkCount(_ bodyBytes: Int) -> Int { (bodyBytes + Limits.chunkBytes - 1) / Limits.chunkBytes }
@@ -76,7 +77,8 @@ enum MessageRecord {
         }
     }
 
-    /// Like the other `begin`, but `writeHeader` writes the header.
+    /// Writes everything but the body, and returns where the body belongs. `writeHeader` must write the `headerBytes`
+    /// bytes of the content header to the address that it is given.
     @inline(__always)
     static func begin(
         _ record: UnsafeMutableRawPointer, key: UnsafeRawBufferPointer, headerBytes: Int, bodyBytes: Int,

@@ -19,16 +19,16 @@ extension MessageStore {
         var writer = append(
             .publish, or: .transactionPublish, ofCommit: currentCommit,
             byteCount: PublishRecord.headerBytes + durable * nameBytes + count)
+        let queueCountAndFlag = hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable
         PublishRecord.writeHeader(
-            to: &writer, wallExpiry: wallExpiry(expiry),
-            names: hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable, messageBytes: count)
+            to: &writer, wallExpiry: wallExpiry(expiry), names: queueCountAndFlag, messageBytes: count)
         for queue in queues where queue.isDurable {
             MessageName(queue: queue.id, sequence: queue.classic?.lastSequence ?? 0).write(to: &writer)
             if hasOwnExpiries { writer.write(wallExpiry(queue.expiry(of: expiry))) }
         }
         writer.write(from: bytes + MessageRecord.memoryBytes, count: count)
         MessageRecord.setLocation(journal.location, of: bytes)
-        // The chunks of a large body have been counted separately.
+        // A chunked body adds no bytes here, because each chunk was counted when it was journaled.
         keep(durable, bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
     }
 
@@ -155,7 +155,7 @@ extension MessageStore {
         expiry == QueueEntry.never ? expiry : expiry &+ node.configuration.clockOffset
     }
 
-    /// The reverse of `wallExpiry`.
+    /// Converts an expiry from nanoseconds since 1970 to the node's clock. A time before that clock began becomes 0.
     func expiry(ofWall expiry: UInt64) -> UInt64 {
         expiry == QueueEntry.never ? expiry : expiry - min(expiry, node.configuration.clockOffset)
     }

@@ -22,10 +22,9 @@ extension MessageStore {
         let shape = MessageRecord.shape(of: start - MessageRecord.memoryBytes)
         // The leader does not send the id of a chunked body.
         let bodyIDBytes = shape.isChunked ? MemoryLayout<UInt64>.size : 0
-        guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes,
-            shape.isChunked == (shape.bodyBytes > Limits.chunkBytes),
-            shape.journaledBytes - bodyIDBytes == message.count
-        else { return nil }
+        guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes else { return nil }
+        let mustBeChunked = shape.bodyBytes > Limits.chunkBytes
+        guard shape.isChunked == mustBeChunked, shape.journaledBytes - bodyIDBytes == message.count else { return nil }
         let record = memory.allocate(
             MessageRecord.byteCount(
                 key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: shape.isChunked))

@@ -35,7 +35,7 @@ final class MessageStore {
     // What the journal must keep.
     /// How many unsettled messages and chunks each segment of the journal holds.
     @exclusivity(unchecked) private(set) var segmentUse = SegmentUse()
-    /// The approximate bytes of those messages and chunks.
+    /// The approximate size of all unsettled messages and chunks in the journal, in bytes.
     @exclusivity(unchecked) private(set) var keptBytes = 0
 
     // What goes into the next batch.
@@ -48,14 +48,14 @@ final class MessageStore {
     private(set) var lastCommit: UInt64 = 0
     /// The number of the multi-step commit that is doing one of its steps right now, if any.
     @exclusivity(unchecked) private(set) var currentCommit: UInt64?
-    /// Messages that have left their queues for good during the current step of that commit.
+    /// Messages that have left their queues for good during the current step of `currentCommit`.
     private var endedInCommit: [MessageName] = []
 
     // What waits for the disk.
     /// The events that wait for a write, ordered by journal position.
     @exclusivity(unchecked) private var waiters = Deque<DurabilityWaiter>()
-    /// The confirms of the last waiter, while more publishes may still join them. It becomes nil once their records are
-    /// being written, so that those confirms do not have to wait for later publishes.
+    /// The run of confirms at the end of `waiters`, as long as later publishes may be added to it. It becomes nil once
+    /// its records are being written, so that its confirms do not have to wait for the next write.
     @exclusivity(unchecked) private var openRun: ConfirmRun?
     private var backlogCallbacks: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
@@ -209,7 +209,8 @@ final class MessageStore {
     /// messages up to that one as redelivered.
     func journalStop() {
         // Write nothing while a cluster member still has recovered messages that are not back in their queues.
-        guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
+        let hasUnrestoredMessages = node.cluster?.recovered.isEmpty == false
+        guard journal.keepsBytes, !hasUnrestoredMessages else { return }
         // Leave out mirrored queues, because a mirror may take over and deliver more.
         let classicQueues = node.topology.queues.slots.compactMap { $0?.classic }
         let queues = classicQueues.filter { classic in
@@ -233,7 +234,8 @@ final class MessageStore {
         isFlushDue = true
     }
 
-    /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered until it does.
+    /// Whether the record that `journalStart` wrote is on disk; true if it wrote none. Nothing may be delivered before
+    /// that, because a crash would then look like a clean shutdown.
     var isStartDurable: Bool { journal.durable >= startEnd }
 
     // MARK: Commits
@@ -275,7 +277,8 @@ final class MessageStore {
         waiters.append(DurabilityWaiter(position: journal.appended, event: event))
     }
 
-    /// Like `whenDurable`, for the confirm of a publish. Consecutive publishes of a channel share one waiter.
+    /// Confirms a publish once everything journaled so far is durable. Consecutive publishes of a channel share one
+    /// waiter.
     func confirmWhenDurable(_ channel: Channel, publish number: UInt64) {
         if let run = openRun, run.channel === channel, run.last + 1 == number {
             run.last = number

@@ -25,9 +25,8 @@ enum RecordKind: UInt8 {
     case settleRange = 3
     case transactionPublish = 4
     case transactionSettle = 5
-    /// The end of a commit.
+    /// Marks a multi-step commit as complete, so that recovery applies its records.
     case committed = 6
-    /// A change of the topology.
     case topology = 7
     /// A part of a large body. It takes effect only when a publish refers to the body.
     case chunk = 8
@@ -41,8 +40,8 @@ enum RecordKind: UInt8 {
     case raftSnapshot = 12
     /// Earlier records of the queue's messages are obsolete. Later records may reuse the same sequence numbers.
     case begunAnew = 13
-    /// Written at a clean shutdown. For each queue, messages after the given arrival have never been delivered. Only
-    /// the last such record counts, and the next start cancels it with an empty one.
+    /// Written at a clean shutdown. It gives the arrival number of each queue's last delivered message. Only the last
+    /// such record counts, and the next start cancels it with an empty one.
     case stopped = 14
 
     /// The size of one range in a `settleRange` record.
@@ -90,7 +89,7 @@ struct PublishRecord {
 
     private let wallExpiry: UInt64
     let nameCount: Int
-    /// Bytes of each name, with the expiry after it if there is one.
+    /// The size of one queue's row in `nameTable`: a `MessageName`, followed by an expiry if each queue has its own.
     private let nameBytes: Int
     let shape: MessageRecord.Shape
     /// The message as in `MessageRecord`, without the fields that exist only in memory.
@@ -140,7 +139,7 @@ struct PublishRecord {
         }
     }
 
-    /// The queue and sequence of the message in the record's queue at `index`, without the obsolete `deliveredBit`.
+    /// The queue id and sequence in row `index` of the record's list of queues. The obsolete `deliveredBit` is cleared.
     func name(_ index: Int) -> MessageName {
         var row = ByteReader(nameTable, at: index * nameBytes)
         // `init` has checked that all names are there.

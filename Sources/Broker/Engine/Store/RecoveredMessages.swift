@@ -4,7 +4,7 @@
 /// Records mostly come in arrival order, and messages mostly end in that order too. So the entries are kept in a ring,
 /// and the search for the next message to end starts right after the previous one.
 final class RecoveredMessages {
-    /// Bit in the flags of an entry that has ended.
+    /// The bit in `QueueEntry.flags` that marks an entry as settled during recovery.
     private static let ended: UInt32 = 128
 
     /// The entries whose records came in order, sorted by arrival.
@@ -17,8 +17,8 @@ final class RecoveredMessages {
     private var endedOutsideRing: Set<UInt64> = []
     /// The purged ranges of sequences. A later record with a sequence in one of them is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
-    /// The highest arrival in any purged range. It is not always from the last range, because a later purge may cover
-    /// older messages that were requeued.
+    /// The highest arrival number in any of `endedRanges`. That need not be in the last range, because a later purge
+    /// may cover older messages that were requeued.
     private var endedUpTo: UInt64 = 0
     /// The highest arrival number (see `QueueEntry.arrival`) in any record of this queue so far.
     private(set) var lastArrival: UInt64 = 0
@@ -30,9 +30,10 @@ final class RecoveredMessages {
     /// advances `lastArrival`.
     func expects(_ sequence: UInt64) -> Bool {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
-        return ringIndex(of: sequence) == nil && outOfOrderEntries[sequence] == nil
-            && !endedOutsideRing.contains(sequence)
-            && !isInEndedRange(sequence)
+        let isKnown = ringIndex(of: sequence) != nil || outOfOrderEntries[sequence] != nil
+        if isKnown { return false }
+        let hasEnded = endedOutsideRing.contains(sequence) || isInEndedRange(sequence)
+        return !hasEnded
     }
 
     private func isInEndedRange(_ sequence: UInt64) -> Bool {

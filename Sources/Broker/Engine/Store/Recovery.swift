@@ -36,9 +36,8 @@ private final class Recovery {
     /// have ended: a compaction may have written a message again for one of its queues, after it had ended in all
     /// others.
     private var chunked: [RecordPosition] = []
-    /// Stored records of Raft groups.
     private var groups = StoredGroups()
-    /// The last record of a clean shutdown: queues, and how far they have delivered.
+    /// The contents of the last `stopped` record: for each queue, the last message delivered before a clean shutdown.
     private var cleanStopMarks: [MessageName] = []
     /// The number of topology changes that could not be decoded.
     private var unreadableChanges = 0
@@ -75,7 +74,8 @@ private final class Recovery {
         if let failure = store.failure { throw failure }
         if !journal.damage.isEmpty { store.space.foundDamage(through: journal.segments.last?.segment) }
         // Damage triggers a compaction. A cluster member postpones it until it knows which messages it may keep.
-        if node.cluster == nil || journal.damage.isEmpty { store.space.reclaimAfterStart() }
+        let mustPostpone = node.cluster != nil && !journal.damage.isEmpty
+        if !mustPostpone { store.space.reclaimAfterStart() }
         return summary
     }
 
@@ -137,14 +137,17 @@ private final class Recovery {
             switch kind {
             case .publish: applyPublish(payload, location)
             case .settle: applySettle(payload)
-            case .settleRange: applyRanges(payload)
+            case .settleRange: applySettleRange(payload)
+            // Only a single node writes these. A cluster keeps its topology in a Raft group.
             case .topology: node.cluster == nil && applyTopology(payload)
             case .raftWrite: groups.applyWrite(payload, in: location.segment)
             case .raftSnapshot: groups.applySnapshot(payload)
             case .chunk: applyChunk(payload, location)
             case .stopped: applyStop(payload)
+            // These are valid, but a restart ignores them.
             case .transient, .delivered: true
-            case .begunAnew: applyBeginning(payload)
+            case .begunAnew: applyBegunAnew(payload)
+            // The caller handles the records of multi-step commits, so they never get here.
             case .transactionPublish, .transactionSettle, .committed: false
             }
         if !isReadable { summary.unreadable += 1 }
@@ -294,7 +297,7 @@ private final class Recovery {
     }
 
     /// Ends the purged messages in the ranges of a `settleRange` record. Returns false if it is malformed.
-    private func applyRanges(_ payload: UnsafeRawBufferPointer) -> Bool {
+    private func applySettleRange(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count % RecordKind.rangeBytes == 0 else { return false }
         var reader = ByteReader(payload)
         while reader.remaining > 0 {
@@ -308,7 +311,7 @@ private final class Recovery {
 
     /// Discards everything recovered so far for the queue that a `begunAnew` record names. Returns false if the record
     /// is malformed.
-    private func applyBeginning(_ payload: UnsafeRawBufferPointer) -> Bool {
+    private func applyBegunAnew(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard let queue = payload.firstNumber, queue.isPlausibleID else { return false }
         messages.removeValue(forKey: queue)?.removeRemaining { store.forget($0) }
         return true
@@ -323,7 +326,8 @@ private final class Recovery {
         #if PLANTED_FAULTS
             if node.plantedFault == .unreadableFirstIndex, index == 0 { unreadableChanges += 1 }
         #endif
-        // Applying the change sets the index, but a rewritten record may be older than the records before it.
+        // `apply` sets the topology's index to that of the record. A rewrite journals queues under their original,
+        // lower indices, so put the highest index back afterwards.
         let highestIndex = node.topology.index
         _ = node.apply(change, index: index)
         node.topology.move(to: max(highestIndex, index))
@@ -393,7 +397,7 @@ extension MessageStore {
         var restored = 0
         var discarded = 0
         var unreadable = 0
-        // The metadata is up to date here. If another node leads the queue, this one has a mirror's copy.
+        // If another node leads the queue, the recovered messages are this node's copy as a mirror.
         let isCopy = queue?.isLocal == false
         messages.removeRemaining { entry in
             guard isWhole(entry) else {

@@ -16,7 +16,7 @@ package struct RecoverySummary: Hashable, Sendable {
     /// copy from the others.
     package var lostMetadata = 0
 
-    /// The summary of a cluster. Every node knows all queues, so those are counted once.
+    /// Combines the summaries of a cluster's nodes. Every node knows all queues, so queues are not added up.
     package static func sum(_ parts: [RecoverySummary]) -> RecoverySummary {
         var sum = RecoverySummary()
         for part in parts {

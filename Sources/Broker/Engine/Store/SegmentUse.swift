@@ -35,7 +35,6 @@ struct SegmentUse {
         return counts[Int(segment - firstSegment)]
     }
 
-    /// Forgets all segments through `last`.
     mutating func forget(through last: UInt64) {
         guard last >= firstSegment else { return }
         let removedCount = min(Int(clamping: last - firstSegment) + 1, counts.count)
@@ -43,6 +42,6 @@ struct SegmentUse {
         firstSegment += UInt64(removedCount)
     }
 
-    /// Unsettled messages in all segments.
+    /// The number of unsettled messages and chunks in all segments together.
     var total: Int { counts.reduce(0, +) }
 }

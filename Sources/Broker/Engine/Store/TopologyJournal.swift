@@ -7,9 +7,9 @@ internal import WarrenJournal
 final class TopologyJournal {
     /// A rewrite of the whole topology that is in progress.
     private struct Rewrite {
-        /// The segment in which it begins.
+        /// The journal segment in which the rewrite begins.
         let floor: UInt64
-        /// What is still to be written.
+        /// The changes that have not been journaled yet.
         var changes: ArraySlice<IndexedChange>
         var bytes = 0
     }
@@ -21,7 +21,7 @@ final class TopologyJournal {
     /// The size of the last rewrite, in bytes.
     private(set) var byteCount = 0
     private var rewrite: Rewrite?
-    /// The journal's position after the last record.
+    /// The journal's position after the last topology record.
     private var written = JournalPosition.zero
 
     init(_ store: MessageStore) { self.store = store }

@@ -79,7 +79,7 @@ enum TopologyRecord {
         writer.write(binding.arguments)
     }
 
-    /// The change and its index. Throws if the bytes are malformed.
+    /// Decodes a change and its metadata index. Throws if the bytes are malformed.
     static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> (index: UInt64, change: TopologyChange) {
         var reader = WireReader(bytes)
         return try decode(from: &reader)

@@ -1,7 +1,7 @@
 /// A list of objects in the order of insertion, from which any object can be removed in constant time. Each object
 /// stores its own index. A removed object leaves a gap, and the gaps are closed when they outnumber the objects.
 struct SlotList<Element: AnyObject> {
-    /// The objects with the gaps between them.
+    /// The objects in order, with nil wherever one has been removed.
     private(set) var slots: [Element?] = []
     private(set) var count = 0
     private let position: ReferenceWritableKeyPath<Element, Int>
@@ -16,7 +16,10 @@ struct SlotList<Element: AnyObject> {
     /// The objects, oldest first.
     var all: [Element] { slots.compactMap { $0 } }
     /// The oldest object.
-    var first: Element? { slots.first { $0 != nil } ?? nil }
+    var first: Element? {
+        for case let element? in slots { return element }
+        return nil
+    }
 
     mutating func append(_ element: Element) {
         element[keyPath: position] = slots.count

@@ -13,14 +13,14 @@ struct ArgumentReader {
         self.virtualHost = virtualHost
     }
 
-    /// A whole number of any size and sign.
+    /// The value of an integer argument; nil if it is absent. Throws if it has another type.
     func integer(_ name: String) throws(ProtocolException) -> Int64? {
         guard let value = arguments[name] else { return nil }
         guard let number = value.integer else { throw invalid(name, "\"expected integer, got \(value.erlangType)\"") }
         return number
     }
 
-    /// A whole number that is not negative.
+    /// The value of an integer argument; nil if it is absent. Throws if it is negative or has another type.
     func count(_ name: String) throws(ProtocolException) -> Int? {
         guard let number = try integer(name) else { return nil }
         guard number >= 0 else { throw invalid(name, "{value_negative,\(number)}") }

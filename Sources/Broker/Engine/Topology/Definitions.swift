@@ -2,7 +2,6 @@ internal import WarrenAMQP
 
 /// The settings of a declared queue. Declaring it again must use the same ones (AMQP 0-9-1, `queue.declare`).
 struct QueueDefinition: Hashable, Sendable {
-    /// Survives a restart of the broker.
     var isDurable: Bool
     /// Deleted when its last consumer is gone.
     var isAutoDelete: Bool
@@ -17,10 +16,8 @@ struct QueueDefinition: Hashable, Sendable {
     /// The initial mirrors, which are all in sync because the queue is empty. Set by the node that proposes the
     /// declaration, and ignored in a redeclaration.
     var mirrors: [QueueHome] = []
-    /// Optional arguments, as declared.
     var arguments: FieldTable
 
-    /// Whether it is replicated by Raft.
     var isQuorum: Bool { arguments[QueueArguments.type]?.text == QuorumSettings.type }
 
     /// The highest message priority that the queue supports; 0 if it is not a priority queue.
@@ -42,13 +39,11 @@ struct QueueDefinition: Hashable, Sendable {
 /// The settings of a declared exchange.
 struct ExchangeDefinition: Hashable, Sendable {
     var kind: ExchangeKind
-    /// Survives a restart of the broker.
     var isDurable: Bool
     /// Deleted when its last binding is gone.
     var isAutoDelete: Bool
     /// Takes messages from other exchanges only.
     var isInternal: Bool
-    /// Optional arguments, as declared.
     var arguments: FieldTable
 
     init(

@@ -19,7 +19,8 @@ extension Node {
         case .deleteExchange(let vhost, let exchange, _):
             return host(vhost)?.exchanges[exchange]?.settings.isDurable == true
         case .declareQueue(let vhost, let queue, let settings):
-            return settings.isDurable && settings.exclusiveOwner == nil && host(vhost)?.queuesByName[queue] == nil
+            let survivesRestart = settings.isDurable && settings.exclusiveOwner == nil
+            return survivesRestart && host(vhost)?.queuesByName[queue] == nil
         case .deleteQueue(let vhost, let queue, _): return host(vhost)?.queuesByName[queue]?.isDurable == true
         case .bind(let vhost, let exchange, let binding):
             guard isDurable(binding, of: exchange, in: vhost) else { return false }

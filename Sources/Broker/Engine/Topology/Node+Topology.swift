@@ -2,7 +2,8 @@ internal import WarrenAMQP
 
 /// Applying topology changes: the only code that alters exchanges, queues and bindings.
 extension Node {
-    /// Applies a change. A queue that it declares gets the index as its id.
+    /// Applies the change that has this index in the metadata. If it declares a queue, the index becomes the queue's
+    /// id.
     func apply(_ change: TopologyChange, index: UInt64) -> NodeAnswer {
         topology.move(to: index)
         do throws(ProtocolException) {
@@ -188,7 +189,8 @@ extension Node {
         func mismatch(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
             .inequivalent(argument, "queue", queue.name, host.name, received: received, current: current)
         }
-        // Connection ids are unique only within a node, so the home is compared too.
+        // Connection ids are unique only within a node, so the owner is the same only if the queue's home node is the
+        // same too.
         let isOwnedOnAnotherNode = current.exclusiveOwner != nil && current.home != settings.home
         if current.exclusiveOwner != settings.exclusiveOwner || isOwnedOnAnotherNode {
             throw .locked(queue.name, host.name)

@@ -20,7 +20,7 @@ struct Policy: Hashable, Sendable {
     var appliesTo = Target.all
     /// Of several policies that match, only the one with the highest priority applies.
     var priority: Int64 = 0
-    /// The settings, in the order of their names.
+    /// The policy's settings, sorted by name.
     var definition = FieldTable()
     /// The name of the operator policy that is merged into this one. If a queue has only an operator policy, `name` is
     /// empty.
@@ -33,7 +33,7 @@ struct Policy: Hashable, Sendable {
 
     /// The settings that remove messages or queues automatically.
     private static let lossySettings = ["message-ttl", "expires", "delivery-limit"]
-    /// The groups of settings that keep messages. The first setting of a group turns the group on.
+    /// The groups of settings that protect messages from being lost. The first setting of a group turns the group on.
     private static let protectiveGroups = [
         ["ha-mode", "ha-params", "ha-sync-mode"], ["alternate-exchange"],
         ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"],
@@ -68,7 +68,8 @@ struct Policy: Hashable, Sendable {
         let overriddenNames = overridingPairs.map(\.name)
         let remainingPairs = merged.definition.pairs.filter { !overriddenNames.contains($0.name) }
         merged.definition = FieldTable((overridingPairs + remainingPairs).sorted { $0.name < $1.name })
-        // `Policies.effective` uses a nameless operator policy if none is known to match. The queue then reports none.
+        // This operator policy has no name if it only stands in for ones whose patterns could not be evaluated. The
+        // queue then reports no operator policy.
         merged.operatorName = name.isEmpty ? nil : name
         return merged
     }
@@ -133,7 +134,8 @@ struct Policies {
             steps += ranking.count + budget.spent
             guard let (policy, cause) = undecided.first else { return winner }
             doubt = doubt ?? "policy '\(policy.name)': \(cause)"
-            // If no policy is known to match, start from an empty placeholder.
+            // A policy that could not be evaluated might have won, so use the safest version of the winner. If there is
+            // no winner, use the safest version of an empty policy.
             return (winner ?? Policy(name: "", pattern: "")).safestVersion(undecided: undecided.map(\.policy))
         }
         var policy = bestPolicy(of: ranking)

@@ -10,7 +10,8 @@ final class PolicyRollout {
     private var remainingQueues: ArraySlice<Queue?>?
     /// Control plane requests that have succeeded, but are answered only when every queue has its new policy.
     private var unansweredRequests: [UInt64] = []
-    /// Imports that have begun and not ended. One whose node stays down never ends, so each has a deadline.
+    /// The imports of definitions that are under way. Each has a deadline, because an import never ends if the node
+    /// that runs it stays down.
     private var imports: [(id: ImportID, deadline: Instant)] = []
 
     /// Starts again from the first queue, after policies have changed.
@@ -76,10 +77,10 @@ final class PolicyRollout {
 }
 
 extension Node {
-    /// Whether the queues have the limits and dead-letter targets that they are meant to have. They do not while a
-    /// policy is rolled out, in the middle of an import, and while this node may have missed changes. Until they do, no
-    /// message expires, overflows or is dead-lettered, and no unused queue is deleted. The exception is a commit, which
-    /// cannot wait and rejects messages under the current policy.
+    /// Whether the queues' limits and dead-letter targets are up to date. They may not be while a policy is being
+    /// rolled out, during an import, or while this node may have missed changes. While this is false, no message
+    /// expires, overflows or is dead-lettered, and no unused queue is deleted. Only a commit cannot wait, so it rejects
+    /// messages under the current policy.
     var areLimitsFinal: Bool {
         #if PLANTED_FAULTS
             if plantedFault == .actOnEarlierPolicies { return true }

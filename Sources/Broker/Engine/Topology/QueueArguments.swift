@@ -6,8 +6,8 @@ enum QueueArguments {
     static let type = "x-queue-type"
     static let maxPriority = "x-max-priority"
     static let singleActiveConsumer = "x-single-active-consumer"
-    /// Hints about memory and files. They have no effect, because every queue in Warren moves its backlog to disk
-    /// automatically.
+    /// `mode`, `version` and `inMemory` tell RabbitMQ how to store messages. They have no effect in Warren, where every
+    /// queue moves its backlog to disk automatically.
     private static let mode = "x-queue-mode"
     private static let version = "x-queue-version"
     private static let inMemory = ["x-max-in-memory-length", "x-max-in-memory-bytes"]

@@ -6,13 +6,14 @@ final class CachedRoute {
     let key: [UInt8]
     let virtualHost: VirtualHost
     let exchange: Exchange
-    /// The target queues. If `dependsOnHeaders`, the route passes a headers exchange, and `queues(for:)` must find the
-    /// queues for each message instead.
+    /// The target queues. They are not valid if the route passes a headers exchange (`dependsOnHeaders`). In that case
+    /// `queues(for:)` finds them for each message.
     let queues: [Queue]
     let dependsOnHeaders: Bool
     /// Whether one of the queues may refuse a message.
     let mayRefuse: Bool
-    /// Whether one of the queues may be on another node, or there are `replies`.
+    /// Whether a message may have to go to another node, because a target queue is not local or the route has direct
+    /// reply-to addresses.
     let mayLeaveNode: Bool
     /// Whether one of the queues may have mirrors.
     let isMirrored: Bool
@@ -77,7 +78,8 @@ extension CachedRoute {
             version: version, replies: replies)
     }
 
-    /// The same route for a message whose replies have been delivered.
+    /// A copy of this route without its direct reply-to addresses, for a message that has already been delivered to
+    /// them.
     var withoutReplies: CachedRoute {
         guard !replies.isEmpty else { return self }
         return CachedRoute(
@@ -91,11 +93,16 @@ extension CachedRoute {
         key.withUnsafeBytes { key in
             guard let publish = PublishMethod(key: key) else { return [] }
             return virtualHost.route(from: exchange, publish.routingKey, copies: copies) {
-                guard let pairs = (try? ContentHeaderScan(payload: header))?.headers else { return nil }
-                var reader = WireReader(pairs)
-                return try? FieldTable(decodingPairs: &reader)
+                Self.decodeHeaders(in: header)
             }.queues
         }
+    }
+
+    /// The `headers` property of a content header; nil if it is absent or malformed.
+    private static func decodeHeaders(in contentHeader: UnsafeRawBufferPointer) -> FieldTable? {
+        guard let pairs = (try? ContentHeaderScan(payload: contentHeader))?.headers else { return nil }
+        var reader = WireReader(pairs)
+        return try? FieldTable(decodingPairs: &reader)
     }
 }
 
@@ -122,13 +129,14 @@ struct Router {
         in virtualHost: VirtualHost, node: Node
     ) -> CachedRoute? {
         // The route may be in either slot of a pair. The even slot holds the newer route.
-        let slot = Router.slot(of: key) & ~1
-        if let cachedRoute = recentRoutes[slot], cachedRoute.virtualHost === virtualHost,
+        let evenSlot = Router.slot(of: key) & ~1
+        let oddSlot = evenSlot | 1
+        if let cachedRoute = recentRoutes[evenSlot], cachedRoute.virtualHost === virtualHost,
             cachedRoute.matches(key, version: node.topology.version)
         {
             return cachedRoute
         }
-        if let cachedRoute = recentRoutes[slot | 1], cachedRoute.virtualHost === virtualHost,
+        if let cachedRoute = recentRoutes[oddSlot], cachedRoute.virtualHost === virtualHost,
             cachedRoute.matches(key, version: node.topology.version)
         {
             return cachedRoute
@@ -142,8 +150,8 @@ struct Router {
         let route = CachedRoute(
             key: Array(key), virtualHost: virtualHost, exchange: source, queues: listToStore(queues),
             dependsOnHeaders: usedHeaders, version: node.topology.version, replies: replyAddress.map { [$0] } ?? [])
-        recentRoutes[slot | 1] = recentRoutes[slot]
-        recentRoutes[slot] = route
+        recentRoutes[oddSlot] = recentRoutes[evenSlot]
+        recentRoutes[evenSlot] = route
         return route
     }
 

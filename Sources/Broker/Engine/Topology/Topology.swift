@@ -43,8 +43,8 @@ struct Topology {
     /// The vhosts, sorted by name.
     var sortedVirtualHosts: [VirtualHost] { virtualHosts.sortedValues }
 
-    /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty placeholder is used,
-    /// which no client can open.
+    /// The vhost that a connection has until `connection.open` chooses one. If "/" has been deleted, this is a new,
+    /// empty vhost that no client can open.
     var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
 
     /// Adds a vhost, unless it exists. With `permittingGuest`, the user guest gets full access to it, if that user

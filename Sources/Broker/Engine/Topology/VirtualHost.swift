@@ -3,23 +3,23 @@ internal import WarrenAMQP
 /// A namespace of exchanges and queues (RabbitMQ, "Virtual Hosts").
 final class VirtualHost {
     let name: String
-    /// Whether it holds the node's own queues, which no client can use.
+    /// Whether this is the nameless vhost of the node's internal queues, which no client can use.
     var isInternal: Bool { name.isEmpty }
     private(set) var exchanges = NameTable<Exchange>()
     private(set) var queuesByName = NameTable<Queue>()
     var policies = Policies()
-    /// Its permissions, limits, operator policies and description.
+    /// The vhost's permissions, limits, operator policies and description.
     var settings = SettingTable()
     /// Whether `Setting.tracing` is set.
     var isTracing = false
 
-    /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).
+    /// Creates a virtual host with the predeclared exchanges (AMQP 0-9-1 §3.1.3).
     init(name: String) {
         self.name = name
         for kind in ExchangeKind.allCases {
             add(Exchange(name: "amq.\(kind.rawValue)", settings: ExchangeDefinition(kind: kind, isDurable: true)))
         }
-        // Both names of the headers exchange (AMQP 0-9-1 §3.1.3.4 names amq.match).
+        // AMQP 0-9-1 §3.1.3.4 calls the headers exchange `amq.match`, so that exists beside `amq.headers`.
         add(Exchange(name: "amq.match", settings: ExchangeDefinition(kind: .headers, isDurable: true)))
         add(
             Exchange(

@@ -13,8 +13,7 @@ extension Channel {
         }
         if isCommit { try checkSize(of: openTransaction) }
         transaction = Transaction()
-        // If another node has sent this transaction over a relay, find out which one. Only such transactions have
-        // marks.
+        // Only a transaction that another node has sent over a relay has marks. `origin` is the number of that node.
         let origin = openTransaction.marks.isEmpty ? nil : (connection.transport as? RelayEnd)?.peer
         let end = TransactionEnd(openTransaction, isCommit: isCommit, of: reference, from: origin)
         waiting = .ending(end)

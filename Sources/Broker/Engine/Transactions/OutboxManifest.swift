@@ -1,8 +1,8 @@
 internal import WarrenBasics
 internal import WarrenJournal
 
-/// The list of one transaction's messages for one participant, with the target queues of each message. It takes effect
-/// together with the transaction's commit, when both are in the journal.
+/// The list of the messages that one transaction sends to one participant (another node or a quorum queue), with the
+/// target queues of each message. It takes effect once both it and the transaction's commit are in the journal.
 ///
 /// Sizes are in bytes; numbers are little-endian.
 ///
@@ -13,19 +13,17 @@ internal import WarrenJournal
 /// target, so no ids follow. A settlement tells a quorum queue how to settle the deliveries that it holds for the
 /// transaction (see `Preparation`).
 struct OutboxManifest {
-    /// An entry of the list.
     enum Item {
         case message(OutboxMessage)
         case settlement(PreparedName, QuorumSettlement)
     }
 
-    /// Bytes of an entry, and of each queue's id in it.
+    /// The size in bytes of an entry without its target queues. Each target queue adds `queueBytes`.
     static let itemBytes = 24
     static let queueBytes = 8
 
     private(set) var bytes: [UInt8] = []
 
-    /// Appends the entry for a message, in the layout shown above.
     mutating func add(_ message: OutboxMessage) {
         bytes.appendNumber(message.sequence)
         bytes.appendNumber(message.lifetime ?? .max)

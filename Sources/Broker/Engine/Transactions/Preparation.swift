@@ -2,15 +2,16 @@
 /// for the transaction, and not to requeue them even if this node fails. In the second phase, each queue's
 /// `TransactionOutbox` tells it to settle them.
 final class Preparation {
-    /// The deliveries that one queue keeps under one name.
+    /// A group of deliveries that one quorum queue holds for the transaction. `name` identifies the group in the second
+    /// phase.
     struct Part {
         let queue: UInt64
         let name: PreparedName
         let settlement: QuorumSettlement
     }
 
-    /// Deliveries of one consumer that are settled in the same way.
-    private struct Holder: Hashable {
+    /// What the deliveries of one group have in common: their queue, their consumer and how they are settled.
+    private struct GroupKey: Hashable {
         let queue: UInt64
         let consumer: UInt64
         let settlement: QuorumSettlement
@@ -19,7 +20,6 @@ final class Preparation {
     private(set) var parts: [Part] = []
     /// Retains the transaction until all queues have answered, because its channel may close before then.
     private var end: TransactionEnd?
-    /// Number of answers still to come.
     private var pendingAnswers = 0
     /// Whether the commit must be abandoned, because a delivery was requeued before its queue could hold it, or because
     /// the channel ended.
@@ -31,35 +31,37 @@ final class Preparation {
     /// all queues have answered. If there is no queue to ask, `isDone` is true at once.
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
-        var deliveryGroups = Self.groupByHolder(settlements)
+        var deliveryGroups = Self.groupDeliveries(settlements)
         // A deleted queue has nothing to keep.
-        deliveryGroups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
+        deliveryGroups.removeAll { node.quorum.queue($0.key.queue)?.isDeleted ?? true }
         pendingAnswers = deliveryGroups.count
+        // If no answer is to come, nothing would ever release `end`.
         if pendingAnswers == 0 { self.end = nil }
-        for (holder, sequences) in deliveryGroups {
-            // The queue moves the deliveries to a pseudo-consumer, so the name's number is a new consumer id.
+        for (key, sequences) in deliveryGroups {
+            // The queue holds the deliveries by moving them to a pseudo-consumer. That consumer's id is the number in
+            // the group's name.
             let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
-            parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
-            node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
+            parts.append(Part(queue: key.queue, name: name, settlement: key.settlement))
+            node.quorum.queue(key.queue)?.prepare(name.number, key.consumer, Self.ranges(sequences), for: self)
         }
     }
 
     /// Groups the sequences of the deliveries that must be prepared by queue, consumer and kind of settlement. The
     /// groups are in the order of their first deliveries.
-    private static func groupByHolder(
+    private static func groupDeliveries(
         _ settlements: ArraySlice<PendingSettlement>
-    ) -> [(holder: Holder, sequences: [UInt64])] {
-        var groupIndices: [Holder: Int] = [:]
-        var deliveryGroups: [(holder: Holder, sequences: [UInt64])] = []
+    ) -> [(key: GroupKey, sequences: [UInt64])] {
+        var groupIndices: [GroupKey: Int] = [:]
+        var deliveryGroups: [(key: GroupKey, sequences: [UInt64])] = []
         for (delivery, settlement) in settlements {
             guard let how = Self.finalSettlement(settlement, of: delivery) else { continue }
             let queueID = delivery.queue.takeUnretainedValue().id
-            let holder = Holder(queue: queueID, consumer: delivery.entry.subscription, settlement: how)
-            if let index = groupIndices[holder] {
+            let key = GroupKey(queue: queueID, consumer: delivery.entry.subscription, settlement: how)
+            if let index = groupIndices[key] {
                 deliveryGroups[index].sequences.append(delivery.entry.sequence)
             } else {
-                groupIndices[holder] = deliveryGroups.count
-                deliveryGroups.append((holder, [delivery.entry.sequence]))
+                groupIndices[key] = deliveryGroups.count
+                deliveryGroups.append((key, [delivery.entry.sequence]))
             }
         }
         return deliveryGroups

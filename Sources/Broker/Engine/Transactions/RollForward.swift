@@ -35,7 +35,7 @@ final class RollForward {
     private var outboxes: [Participant: TransactionOutbox] = [:]
     private var inboxes: [UInt32: TransactionInbox] = [:]
     private var scheduledOutboxes: [TransactionOutbox] = []
-    /// Outboxes that got dead letters in this tick.
+    /// The outboxes that got dead letters in this tick, and have yet to write the manifest that lists them.
     var deadLettersPosted: [TransactionOutbox] = []
     private var isRetryTimerSet = false
 
@@ -109,7 +109,8 @@ final class RollForward {
     /// Recreates the outboxes and inboxes after a restart, and puts their messages back. `recovered` has the journal's
     /// messages by queue id. The entries of internal queues are removed from it.
     func restore(_ recovered: inout [UInt64: RecoveredMessages], in node: Node) {
-        for id in recovered.keys.filter({ $0 & Self.idBit != 0 }).sorted() {
+        let internalQueueIDs = recovered.keys.filter { $0 & Self.idBit != 0 }.sorted()
+        for id in internalQueueIDs {
             guard let messages = recovered.removeValue(forKey: id),
                 let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
             else { continue }
@@ -117,6 +118,7 @@ final class RollForward {
             // Looking up an inbox or an outbox creates its queues.
             switch (purpose, participant) {
             case (.marks, .home(let origin)): _ = inbox(of: origin, in: node)
+            // Only nodes send transactions, so there is no inbox for a quorum queue.
             case (.marks, .queue): continue
             case (.messages, _), (.manifests, _): _ = outbox(for: participant, in: node)
             }
@@ -127,8 +129,10 @@ final class RollForward {
 
     /// The participant that is encoded in the id of an internal queue.
     private static func participant(ofQueue id: UInt64) -> Participant {
+        // The bits below `quorumBit` hold the quorum queue's id or the node's number.
         let participantID = id & (quorumBit - 1)
-        return id & quorumBit != 0 ? .queue(participantID) : .home(UInt32(truncatingIfNeeded: participantID))
+        let isQuorumQueue = id & quorumBit != 0
+        return isQuorumQueue ? .queue(participantID) : .home(UInt32(truncatingIfNeeded: participantID))
     }
 
     // MARK: Ticks
@@ -160,7 +164,10 @@ final class RollForward {
     /// Frees the memory of outbox messages that are on disk, and returns whether there may be more to free. `budget` is
     /// the number of messages that may still be examined in this tick.
     func evict(_ budget: inout Int) -> Bool {
-        for outbox in sorted where outbox.messages.evict(keeping: 0, budget: &budget) { return true }
+        for outbox in sorted {
+            let hasMore = outbox.messages.evict(keeping: 0, budget: &budget)
+            if hasMore { return true }
+        }
         return false
     }
 

@@ -11,7 +11,8 @@ struct Transaction {
     var largestMessage = 0
     /// How many entries the commit will put into queues.
     private var queueEntryCount = 0
-    /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
+    /// Acks and rejects that take effect with the commit. Until then, their deliveries stay in the channel's `unacked`,
+    /// marked as pending.
     var settlements: [PendingSettlement] = []
     /// The boundaries between the transactions that another node sends as one batch. Each element has the number of
     /// publishes up to that boundary, and the fields of its `RelayMark`.

@@ -9,7 +9,7 @@ internal import WarrenJournal
 /// `RollForward`), and settlements are forwarded to the nodes that made the deliveries. The client gets its answer when
 /// all of that is done.
 final class TransactionEnd: CommitWaiter {
-    /// The part for one participant: another node, or a quorum queue.
+    /// The part of the transaction that goes to one participant: another node, or a quorum queue.
     private struct Post {
         let outbox: TransactionOutbox
         /// Whether the commit waits until the participant has its part.
@@ -53,7 +53,7 @@ final class TransactionEnd: CommitWaiter {
     let isCommit: Bool
     /// The client's channel. Nil if the node itself commits, in which case `ended` receives the result.
     let channel: ChannelReference?
-    /// The node that handed over these transactions; nil for a client's.
+    /// The node that sent this transaction over a relay; nil if it began on this node.
     private let origin: UInt32?
 
     private let ended: ((_ isComplete: Bool) -> Void)?
@@ -79,16 +79,18 @@ final class TransactionEnd: CommitWaiter {
     /// The commit's number in the journal; nil if the commit takes one tick, or nothing has been written.
     private var number: UInt64?
     private var preparation: Preparation?
-    /// Records which transactions of `origin` have been applied.
+    /// Records which of the sending node's transactions have been applied; nil if the transaction began on this node.
     private var inbox: TransactionInbox?
     private var posts: [Post] = []
-    /// If the commit takes several ticks: the queues on this node that it has put messages into.
+    /// The local queues that the commit has put messages into. They are tracked only if it takes several ticks.
     private var filledQueues: [Queue] = []
-    /// Mirrored queues led by this node that the commit changes; see `MirrorLeader.holdBack`.
+    /// The leaders of the local mirrored queues that the commit changes. They hold those changes back from their
+    /// mirrors until the commit is durable.
     private var heldBackLeaders: [MirrorLeader] = []
     /// Mirrored queues led by this node that already have messages of these transactions, from an earlier attempt.
     private var previouslyChangedLeaders: [MirrorLeader] = []
-    /// If the client's channel has ended: its channels on relays, which stay open for the forwarded settlements.
+    /// The relay channels that stay open after the client's channel has ended, so that settlements can still be
+    /// forwarded.
     private var keptChannels: [(relay: Relay, channel: RelayChannel)] = []
 
     /// The number of parts that other nodes, quorum queues or mirrors have not completed yet.
@@ -97,14 +99,14 @@ final class TransactionEnd: CommitWaiter {
     /// outcome.
     private var isIncomplete = false
 
-    /// Ends a channel's transaction.
     convenience init(
         _ transaction: Transaction, isCommit: Bool, of channel: ChannelReference, from origin: UInt32? = nil
     ) {
         self.init(transaction, isCommit, channel, origin, ended: nil)
     }
 
-    /// A commit of the node itself. `ended` is called once every part is durable, or may be lost.
+    /// Creates a commit that the node itself makes, without a client. `ended` is called with true once every part is
+    /// durable, or with false if a part may be lost.
     convenience init(
         committing transaction: Transaction, ended: @escaping (_ isComplete: Bool) -> Void
     ) {
@@ -172,7 +174,8 @@ final class TransactionEnd: CommitWaiter {
         for leader in heldBackLeaders { leader.stopHoldingBack(for: self) }
         for post in posts { post.outbox.markDurable(upTo: post.number) }
         posts = []
-        if !forwardSlice(in: node) { node.scheduleTask(.endTransaction(self)) }
+        let needsAnotherSlice = !forwardSlice(in: node)
+        if needsAnotherSlice { node.scheduleTask(.endTransaction(self)) }
     }
 
     /// Called when another node, a quorum queue or a mirror has finished its part of the commit. `isDone` is false if
@@ -201,27 +204,27 @@ final class TransactionEnd: CommitWaiter {
     /// Called when the channel ends. Keeps its channel on `relay` open if the settlements have not been forwarded yet,
     /// because closing it would make the home requeue the deliveries. Returns whether it is kept open.
     func keep(_ relay: Relay) -> Bool {
-        guard phase != .awaitingParts, phase != .over, let client = channel,
-            let relayChannel = relay.keepChannelOpen(for: client)
-        else {
-            return false
-        }
+        let areSettlementsForwarded = phase == .awaitingParts || phase == .over
+        guard !areSettlementsForwarded, let client = channel else { return false }
+        guard let relayChannel = relay.keepChannelOpen(for: client) else { return false }
         keptChannels.append((relay, relayChannel))
         return true
     }
 
     // MARK: Beginning
 
-    /// Starts to apply the transaction, unless it must wait for an earlier commit or for the disk. The result means the
-    /// same as that of `proceed`.
+    /// Starts to apply the transaction, unless it must wait for an earlier commit or for the disk. Returns false if the
+    /// task must be scheduled again.
     private func begin(in node: Node) -> Bool {
         if let origin, isCommit, inbox == nil {
             let inbox = node.rollForward.inbox(of: origin, in: node)
             // If another commit from that node is under way, the inbox schedules this one again afterwards.
-            guard inbox.enter(self) else { return true }
+            let mayBegin = inbox.enter(self)
+            guard mayBegin else { return true }
             // A node sends its transactions again until they are confirmed, so some may have been applied already.
-            skipApplied(upTo: inbox.mark, in: node)
-            isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
+            let lastApplied = inbox.mark
+            skipApplied(upTo: lastApplied, in: node)
+            isRepeated = marks.contains { $0.isRepeated && $0.transaction > lastApplied }
             self.inbox = inbox
         }
         if isJournaled(in: node) {
@@ -366,7 +369,9 @@ final class TransactionEnd: CommitWaiter {
         var budget = node.sliceLimit(Limits.sliceEntries)
         applyPublishes(from: channel, budget: &budget, in: node)
         while budget > 0, let next = settlements.first {
-            if isCommit, isDeadLetter(next), let wait = waitToDeadLetter(next.delivery, in: node) { return wait }
+            if isCommit, isDeadLetter(next), let delay = delayBeforeDeadLettering(next.delivery, in: node) {
+                return delay
+            }
             settlements.removeFirst()
             budget -= 1
             if isCommit {
@@ -431,14 +436,14 @@ final class TransactionEnd: CommitWaiter {
     /// Returns nil if the delivery's message can be dead-lettered now, and otherwise what the commit must wait for. The
     /// commit's records must include the dead letter, so the message must be in memory. If it is not, this starts
     /// reading it back.
-    private func waitToDeadLetter(_ delivery: UnackedDelivery, in node: Node) -> Progress? {
+    private func delayBeforeDeadLettering(_ delivery: UnackedDelivery, in node: Node) -> Progress? {
         let queue = delivery.queue.takeUnretainedValue()
         guard let classic = queue.classic else { return nil }
         // Try again in the next tick if this tick's budget for dead letters is spent, or if the commit that published
         // the message is not complete yet.
         let mustWait = node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry)
         if mustWait, !node.isShuttingDown { return .unfinished }
-        // A failed store can read nothing, so the commit stops here.
+        // A failed store can read nothing. Returning `.reading` without starting a read stops the commit for good.
         guard node.store.failure == nil else { return .reading }
         let entry = entry(of: delivery, in: node)
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
@@ -476,8 +481,9 @@ final class TransactionEnd: CommitWaiter {
     /// Call before the commit changes a local queue. If the queue is mirrored, its changes are held back from the
     /// mirrors until the commit is durable.
     func willChange(_ queue: Queue) {
-        guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
-        heldBackLeaders.append(leader)
+        guard let leader = queue.mirrorLeader else { return }
+        let isFirstChange = leader.holdBack(for: self)
+        if isFirstChange { heldBackLeaders.append(leader) }
     }
 
     /// Call before the commit puts a message into a queue. If the commit takes several ticks, this marks the message as
@@ -548,6 +554,7 @@ final class TransactionEnd: CommitWaiter {
 
     /// Makes the commit wait until the mirrors of the changed queues have the changes too.
     private func awaitMirrors() {
+        // A leader may be in both lists, and is waited for only once.
         let otherLeaders = previouslyChangedLeaders.filter { leader in !heldBackLeaders.contains { $0 === leader } }
         let leaders = heldBackLeaders + otherLeaders
         pendingParts += leaders.count

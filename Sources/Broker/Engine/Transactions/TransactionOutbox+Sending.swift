@@ -5,8 +5,9 @@ internal import WarrenJournal
 extension TransactionOutbox {
     // MARK: To a node
 
-    /// Sends the steps from `firstStep` on to the node `home`, as far as this tick and the relay have room. After the
-    /// last step it sends `tx.commit`, so that the home applies all of them as a single transaction.
+    /// Sends steps to the node `home`, starting at index `firstStep`, until this tick's budget is spent or the relay is
+    /// backed up. After the last step it sends `tx.commit`, so that the home applies all of them as a single
+    /// transaction.
     func send(to home: UInt32, from firstStep: Int) {
         guard let (relay, channel) = connect(to: home) else {
             // The home is unreachable. Try again later, unless the messages have no queue left to go to.
@@ -22,7 +23,10 @@ extension TransactionOutbox {
             // `relayHasRoomAgain` resumes sending.
             guard !relay.isBackedUp else { return }
             switch steps[nextStep] {
-            case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
+            case .message(let message, _):
+                let isSent = send(message, on: channel, of: relay)
+                // Otherwise the message is being read from disk, and sending resumes afterwards.
+                guard isSent else { return }
             // There is nothing to send, because only quorum queues hold deliveries for a transaction.
             case .settlement: break
             case .end(let transaction):
@@ -97,7 +101,8 @@ extension TransactionOutbox {
             // The queue is deleted, so treat the steps as done.
             return stepsWereStored()
         }
-        guard loadMessages() else { return }
+        let areAllInMemory = loadMessages()
+        guard areAllInMemory else { return }
         phase = .sent
         queue.enqueue(for: self) { batch in
             batch.transactions { batch in

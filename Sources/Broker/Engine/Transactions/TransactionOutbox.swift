@@ -7,7 +7,8 @@ internal import WarrenJournal
 ///
 /// Several transactions are sent together, and removed here once the participant has stored them.
 final class TransactionOutbox: CommitWaiter {
-    /// A step of sending transactions; the order matters.
+    /// One thing to send to the participant: a message, a settlement or the end of a transaction. The `UInt64` in each
+    /// case is the transaction's number.
     enum Step {
         case message(OutboxMessage, of: UInt64)
         /// Tells a quorum queue to ack or discard the deliveries that it holds for this transaction.
@@ -34,12 +35,14 @@ final class TransactionOutbox: CommitWaiter {
     /// Whether `RollForward` has scheduled this outbox to run.
     var isScheduled = false
 
-    /// The last transaction that is durable here, and the last one that the participant has stored.
+    /// The number of the last transaction that is durable on this node.
     private var lastDurable: UInt64 = 0
+    /// The number of the last transaction that the participant has stored.
     private var lastStored: UInt64 = 0
     /// The last transaction from before the node's restart.
     private var lastRestored: UInt64 = 0
-    /// The last transaction that a home may have received before; see `RelayMark.isRepeated`.
+    /// Transactions up to this number may have been sent to the home before, so they are marked as repeats; see
+    /// `RelayMark.isRepeated`.
     var repeatsUpTo: UInt64 = 0
     /// Transactions from before this node's restart whose outcome the quorum queue has asked for, because it still
     /// holds deliveries for them.
@@ -60,7 +63,7 @@ final class TransactionOutbox: CommitWaiter {
     private var settledSequences: Set<UInt64> = []
     /// Whether messages or manifests are being read from disk into memory.
     var isFetching = false
-    /// The connection to a home.
+    /// The relay and its channel that carry the transactions, if the participant is another node.
     weak var relay: Relay?
     weak var channel: RelayChannel?
 
@@ -215,6 +218,7 @@ final class TransactionOutbox: CommitWaiter {
             // `bodyOffset` includes the fields that exist only in memory, which these bytes lack.
             return OutboxManifest.items(bytes.dropFirst(shape.bodyOffset - MessageRecord.memoryBytes))
         }
+        // The outer optional is nil only if chunks are missing from memory, and a manifest is never chunked.
         return decodedItems ?? nil
     }
 
@@ -282,9 +286,9 @@ final class TransactionOutbox: CommitWaiter {
         node.rollForward.retryLater(in: node)
     }
 
-    /// Marks the commits that have messages for mirrored queues as incomplete, after their steps had to be sent twice.
-    /// If the home applied the steps the first time, it ignored the repeat. A message may then be lost, if the home
-    /// stopped leading its queue before the mirrors received it.
+    /// Called when the current steps had to be sent twice. Marks each commit that has a message for a mirrored queue as
+    /// incomplete, because that message may be lost. The home may have applied the first attempt, stopped leading the
+    /// queue before the mirrors got the message, and then ignored the second attempt as a repeat.
     private func markMirroredCommitsIncomplete() {
         for case .message(let message, let transaction) in steps {
             let hasMirroredTarget = message.targets.contains { node.queue(id: $0)?.mirroring != nil }

@@ -9,12 +9,12 @@ internal import WarrenRaft
 /// incarnation, so no earlier member can have had it. The leader then adds a member with that incarnation, and this
 /// node starts the member.
 extension Node {
-    /// The lowest incarnation that a replacement for a lost member may have during this run of the node. Each run has
-    /// its own range. The ranges cannot collide with members that an operator adds, whose incarnation is a log index
-    /// and therefore far lower.
+    /// The lowest incarnation that this node, during its current run, asks for when a lost Raft member is replaced. It
+    /// is far above the incarnation of any member that an operator adds, which is a log index.
     ///
-    /// Bit 62 is always set, and the shift by 8 bits leaves each run a range of 256 incarnations.
-    var firstReplacementIncarnation: UInt64 { 1 << 62 | incarnation << 8 }
+    /// Setting bit 62 makes the number that high. Shifting the node's incarnation by 8 bits gives each run of the node
+    /// its own range of 256 numbers.
+    var firstReplacementIncarnation: UInt64 { (1 << 62) | (incarnation << 8) }
 
     /// Returns the replica that a Raft message is addressed to, and starts it first if it is a new member. Returns nil
     /// if there is none. If the addressed member is lost or was replaced, the sender is told so.
@@ -22,7 +22,7 @@ extension Node {
         guard message.to.node == number else { return nil }
         let replica = replicas[message.group]
         if let replica, replica.group.member == message.to, !replica.isLost { return replica }
-        if let replica, !mayBegin(message.to, after: replica) {
+        if let replica, !mayReplace(replica, with: message.to) {
             replyMemberLost(to: message, replica)
             return nil
         }
@@ -38,8 +38,8 @@ extension Node {
         if message.group == RaftRecord.metadata {
             if replica?.isLost == true { cluster?.metadata.begin(as: message.to) }
         } else if !storedGroups.isHeld, let queue = quorum.queue(QuorumMember.queue(of: message.group)) {
-            // A queue's member must not start while `storedGroups` is held, because the Raft records recovered from the
-            // journal have not been assigned to their queues yet.
+            // While `storedGroups.isHeld`, the Raft records from the journal have not been assigned to their queues
+            // yet, so no member of a queue may start.
             let replacesMember = replica != nil
             // The members that a queue was declared with have incarnation 0, and are not started by a message.
             let wasAddedLater = message.to.incarnation > 0
@@ -47,20 +47,22 @@ extension Node {
         }
     }
 
-    /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that the node
-    /// has requested since it last started.
-    private func mayBegin(_ member: MemberID, after replica: RaftReplica) -> Bool {
+    /// Whether `member` may take the place of this node's current member of a Raft group. A lost member is replaced
+    /// only by an incarnation that this node has asked for since it last started.
+    private func mayReplace(_ replica: RaftReplica, with member: MemberID) -> Bool {
         if replica.isLost {
             return member.incarnation >= firstReplacementIncarnation
                 && member.incarnation > replica.group.member.incarnation
         }
-        // A quorum queue's working member gives way to a later one. The metadata's working member never does.
+        // A member that is not lost may be replaced by a later incarnation only in a quorum queue, never in the
+        // metadata group.
         return replica.group.id != RaftRecord.metadata && member > replica.group.member
     }
 
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
     private func replyMemberLost(to message: RaftMessage, _ replica: RaftReplica) {
         let currentIncarnation = replica.group.member.incarnation
+        // If the member here is not lost, it is itself the replacement, and the sender only has to learn of it.
         let wantedIncarnation =
             replica.isLost ? max(firstReplacementIncarnation, currentIncarnation + 1) : currentIncarnation
         // A replacement must have a higher incarnation than the member that it replaces.

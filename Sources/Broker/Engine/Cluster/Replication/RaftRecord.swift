@@ -21,14 +21,14 @@ enum RaftRecord {
     struct WriteFlags: OptionSet {
         let rawValue: UInt8
 
-        /// A hard state follows; `vote` says whether it contains a vote.
+        /// The record contains a hard state: the current term, and also a vote if the `vote` flag is set.
         static let hardState = WriteFlags(rawValue: 1)
         static let vote = WriteFlags(rawValue: 2)
-        /// All earlier records of the group are void.
+        /// The group's state starts afresh with this record, so all its earlier records must be ignored.
         static let anew = WriteFlags(rawValue: 4)
-        /// The identity of the member follows.
+        /// The record names the member that wrote it.
         static let member = WriteFlags(rawValue: 8)
-        /// The member here has lost its data and must not run again.
+        /// This node's member of the group has lost its data and must not run again.
         static let lost = WriteFlags(rawValue: 16)
         /// Members are written with 8-byte incarnations. Earlier versions wrote 4 bytes.
         static let longMembers = WriteFlags(rawValue: 32)
@@ -87,7 +87,7 @@ enum RaftRecord {
         }
     }
 
-    /// Writes that a new member of a group starts here. Records of an earlier member do not belong to it.
+    /// Records that a new member of the group starts on this node, so that the group's earlier records are ignored.
     static func appendBeginning(
         group: UInt64, of member: MemberID, _ extraFlags: WriteFlags = [], to journal: inout Journal
     ) {
@@ -96,20 +96,21 @@ enum RaftRecord {
             to: &journal)
     }
 
-    /// Writes that the member here has lost its data and must not run again.
+    /// Records that this node's member of the group has lost its data and must not run again.
     static func appendLoss(group: UInt64, _ extraFlags: WriteFlags = [], to journal: inout Journal) {
         append(
             group: group, extraFlags.union([.anew, .lost]), hardState: nil, firstIndex: 1, EmptyCollection(),
             to: &journal)
     }
 
-    /// Writes that the members of the node's other groups have been marked as lost.
+    /// Records that a loss of data has been dealt with: this node's members of quorum queues have been marked as lost.
     static func appendOthersLostCleared(to journal: inout Journal) {
         append(group: metadata, .othersTold, hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
     }
 
-    /// Appends the bytes of `snapshot` from `offset` on to the journal in pieces, and advances `offset`. Only the last
-    /// piece may be short, so a remainder is held back until `isWhole` says that the snapshot is complete.
+    /// Appends the bytes of `snapshot` from `offset` on to the journal in pieces of a fixed size, and advances
+    /// `offset`. Only the last piece may be shorter, so leftover bytes are not written until `isWhole` says that
+    /// `snapshot` is complete.
     static func append(
         group: UInt64, _ mark: SnapshotMark, _ snapshot: [UInt8], from offset: inout Int, isWhole: Bool,
         to journal: inout Journal
@@ -150,8 +151,8 @@ enum RaftRecord {
 struct StoredGroups {
     private(set) var groups: [UInt64: StoredGroup] = [:]
 
-    /// Whether the records wait for the node to learn which quorum queues exist. Until then they must not be used, and
-    /// their segments must not be removed.
+    /// True from recovery until the node has learned which quorum queues exist. Meanwhile the records must not be used,
+    /// and their journal segments must not be removed.
     var isHeld = false
     /// Whether damaged parts of the journal were skipped, so that records of any group may be missing.
     var isSalvaged = false
@@ -178,12 +179,12 @@ struct StoredGroup {
     private(set) var snapshot: (mark: SnapshotMark, bytes: [UInt8])?
     private(set) var entries: [RaftEntry] = []
     private var partialSnapshot: (mark: SnapshotMark, bytes: [UInt8])?
-    /// The index of the first entry in each segment, in order.
+    /// The journal segments that hold the entries, oldest first, each with the log index of its first entry.
     private var segments: [(segment: UInt64, first: UInt64)] = []
 
     /// The member that the records explicitly name, if any.
     private var namedMember: MemberID?
-    /// The member here has lost its data, and no new one has started since.
+    /// Whether this node's member has lost its data, and no new member has started since.
     private(set) var isLost = false
     /// Only for the metadata group: whether the node's members of other groups may have lost data and still need to be
     /// marked as lost.
@@ -226,7 +227,7 @@ struct StoredGroup {
         }
         let flags = RaftRecord.WriteFlags(rawValue: bits)
         if flags.contains(.othersTold) {
-            // Such a record only clears this flag, and must leave the log as it is.
+            // A record with this flag holds nothing else, and must leave the log as it is.
             areOthersLost = false
             return true
         }
@@ -260,13 +261,8 @@ struct StoredGroup {
 
     /// Removes the entries from index `first` on, which a new write replaces.
     private mutating func truncateLog(from first: UInt64) {
-        // Search from the end, because the log may be very long and usually nothing is removed.
-        let lastKeptEntry = entries.lastIndex { $0.index < first } ?? -1
-        let keptEntryCount = lastKeptEntry + 1
-        entries.removeLast(entries.count - keptEntryCount)
-        let lastKeptSegment = segments.lastIndex { $0.first < first } ?? -1
-        let keptSegmentCount = lastKeptSegment + 1
-        segments.removeLast(segments.count - keptSegmentCount)
+        while let entry = entries.last, entry.index >= first { entries.removeLast() }
+        while let segment = segments.last, segment.first >= first { segments.removeLast() }
     }
 
     /// Reads the entries at the end of a `raftWrite`; false if they are malformed.
@@ -289,18 +285,21 @@ struct StoredGroup {
         guard reader.uint64() != nil, let index = reader.uint64(), let term = reader.uint64(),
             let offset = reader.uint64(), let flags = reader.uint8()
         else { return false }
-        guard let membership = reader.membership(isLong: flags & RaftRecord.longMembersFlag != 0) else { return false }
+        let hasLongMembers = flags & RaftRecord.longMembersFlag != 0
+        let isLastPiece = flags & RaftRecord.lastPieceFlag != 0
+        guard let membership = reader.membership(isLong: hasLongMembers) else { return false }
         let mark = SnapshotMark(position: LogPosition(index: index, term: term), membership: membership)
         if offset == 0 { partialSnapshot = (mark, []) }
         guard let earlierPieces = partialSnapshot, earlierPieces.mark == mark,
             UInt64(earlierPieces.bytes.count) == offset
         else {
-            // The first piece was in a segment that has been removed. A newer snapshot follows.
+            // This piece does not continue a snapshot, because the first piece was in a journal segment that has been
+            // removed. Skip it: a newer snapshot follows.
             partialSnapshot = nil
             return true
         }
         partialSnapshot?.bytes += Array(reader.rest)
-        if flags & RaftRecord.lastPieceFlag != 0 {
+        if isLastPiece {
             snapshot = partialSnapshot
             partialSnapshot = nil
         }
@@ -311,9 +310,9 @@ struct StoredGroup {
     /// missing.
     func state(beginning membership: Membership) throws(GroupUnreadable) -> StoredState {
         let base = snapshot?.mark ?? .beginning(membership)
-        // Include even the entries that a snapshot from the leader has made obsolete. The member then overwrites them
-        // in the journal. If they stayed there, the next start would discard them together with the valid entries that
-        // follow the snapshot.
+        // Pass on all entries, even those that a snapshot from the leader has made obsolete, so that the member
+        // overwrites them in the journal. Otherwise the next start would find them again, and would discard the valid
+        // entries after the snapshot together with them.
         let state = StoredState(hardState: hardState, snapshot: base, entries: entries)
         guard let damage = state.damage else { return state }
         let segment = segments.last { $0.first <= damage.index }?.segment ?? 0
@@ -331,7 +330,6 @@ struct StoredGroup {
 
 /// The journal's records of a group are incomplete: the member must not run with them.
 struct GroupUnreadable: Error {
-    /// What is wrong.
     let reason: String
 
     init(_ reason: String) { self.reason = reason }
@@ -341,9 +339,9 @@ extension ByteReader {
     /// Reads a member's node and incarnation; nil if too few bytes are left. The incarnation has 8 bytes if `isLong`,
     /// and otherwise 4, as earlier versions wrote it.
     fileprivate mutating func member(isLong: Bool) -> MemberID? {
-        guard let node = uint32(), let incarnation = isLong ? uint64() : uint32().map({ UInt64($0) }) else {
-            return nil
-        }
+        guard let node = uint32() else { return nil }
+        let storedIncarnation: UInt64? = if isLong { uint64() } else { uint32().map { UInt64($0) } }
+        guard let incarnation = storedIncarnation else { return nil }
         return MemberID(node: node, incarnation: incarnation)
     }
 

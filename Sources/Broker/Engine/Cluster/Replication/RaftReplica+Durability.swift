@@ -27,7 +27,7 @@ extension RaftReplica {
 
     private var othersLostFlag: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
 
-    /// Records in the journal that the members of the node's other groups have been marked as lost.
+    /// Clears `areOthersLost`, also in the journal, once this node's members of quorum queues have been marked as lost.
     func clearOthersLost() {
         areOthersLost = false
         node.store.appendRecords { RaftRecord.appendOthersLostCleared(to: &$0) }
@@ -36,7 +36,7 @@ extension RaftReplica {
     /// Handles a write or a snapshot of the group that has become durable.
     func handleDurable(_ event: RaftDurability) {
         guard let machine, !isLost, !hasEnded else {
-            // The member has gone while the disk was writing, so nothing is left to do but to stop waiting.
+            // The member was removed or lost during the write, so only clear the flags that waited for the disk.
             isSnapshotPending = false
             isInstalling = false
             return
@@ -56,9 +56,9 @@ extension RaftReplica {
         wake()
     }
 
-    /// Frees the entries and snapshots that were kept for a follower, once it is no longer catching up. Otherwise only
-    /// the next snapshot would free them, and no snapshot is taken while publishers are blocked waiting for that
-    /// memory.
+    /// Frees the old entries and snapshots that were kept for a lagging follower, once no follower is catching up. This
+    /// cannot be left to the next snapshot: publishers may be blocked for lack of this memory, and without publishes no
+    /// snapshot is taken.
     func dropCoveredEntries() {
         guard let machine, !group.isFollowerCatchingUp(now: node.now.nanoseconds) else { return }
         let oldBasePosition = group.basePosition
@@ -69,7 +69,7 @@ extension RaftReplica {
         if hasFreedMemory { noteMemoryChanged() }
     }
 
-    /// Makes the node measure the memory of its quorum queues again, which it only does after some activity.
+    /// Counts as activity of the quorum queues, because the node measures their memory again only after activity.
     private func noteMemoryChanged() { node.quorum.activity &+= 1 }
 
     /// Frees all snapshots but the newest, except those that are still being sent to a follower.
@@ -90,7 +90,7 @@ extension RaftReplica {
         guard !hasPendingOutput else { return }
         // A lost member writes only one small record, so it needs no room.
         guard isLost || hasRoom || node.store.space.mayCopy(neededBytes) else { return }
-        // Once the state has been rewritten, the group needs no segment before the current one.
+        // The floor is the first journal segment that the group needs. After the rewrite, that is the current one.
         let newFloor = node.store.openSegment()
         guard !isLost else {
             journalLoss()
@@ -120,7 +120,8 @@ extension RaftReplica {
         node.store.appendRecords { journal in
             let endIndex = max(group.lastPosition.index, appliedIndex) + 1
             let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
-            // A member that was added later must be named again, because the record that named it may be removed.
+            // A member that was added to a running group must be named again, because the segment with the record that
+            // first named it may now be removed.
             let addedMember = group.member.incarnation > 0 ? group.member : nil
             RaftRecord.append(
                 group: group.id, of: addedMember, othersLostFlag,
@@ -128,17 +129,20 @@ extension RaftReplica {
         }
     }
 
-    /// Writes the next part of the snapshot in progress, unless too many of its bytes still wait for the disk. A busy
-    /// disk lowers that limit but does not stop the snapshot, because the group applies nothing until it is complete.
+    /// Writes the next part of the snapshot in progress, unless too many of its bytes still wait for the disk. Fewer
+    /// may wait while the disk is busy. The snapshot continues even then, because the group applies no entries until it
+    /// is complete.
     func continueSnapshot() {
         guard var progress = snapshotInProgress else { return }
         let areEarlierPartsDurable = progress.end <= node.store.journal.durable
         if areEarlierPartsDurable { progress.durable = progress.journaled }
+        let pendingBytes = progress.journaled - progress.durable
         let maxPendingBytes = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
-        guard progress.journaled - progress.durable < maxPendingBytes else { return }
+        guard pendingBytes < maxPendingBytes else { return }
         // Make `progress` the only owner of the bytes, so that appending to them does not trigger a copy.
         snapshotInProgress = nil
-        let isWhole = progress.slices(&progress.bytes, max(1, node.configuration.snapshotSliceBytes))
+        let appendNextPart = progress.slices
+        let isWhole = appendNextPart(&progress.bytes, max(1, node.configuration.snapshotSliceBytes))
         node.store.appendRecords {
             RaftRecord.append(
                 group: group.id, progress.mark, progress.bytes, from: &progress.journaled, isWhole: isWhole, to: &$0)
@@ -162,7 +166,7 @@ extension RaftReplica {
         wake()
     }
 
-    /// Abandons the snapshot that is being written, because a newer one has arrived.
+    /// Abandons the snapshot that this node is writing, because a newer one has arrived from the leader.
     private func abandonOwnSnapshot() {
         snapshotInProgress = nil
         group.setApplyingHeld(false)
@@ -235,7 +239,7 @@ struct SnapshotWriting {
     /// Once the snapshot is complete, the group needs no segment before this one.
     let floor: UInt64
     var bytes: [UInt8] = []
-    /// How many of these bytes are in the journal, and how many of those are known to be durable.
+    /// How much of `bytes` has been appended to the journal, and how much of that is known to be durable.
     var journaled = 0
     var durable = 0
     /// The journal position just after the most recently written part of the snapshot.

@@ -13,19 +13,17 @@ protocol ReplicatedMachine: AnyObject {
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable)
     /// Called when the leader has changed, or has been lost.
     func leaderChanged()
-    /// Called when the members of the group have changed.
     func membershipChanged()
     /// Called when this member has been removed from the group, and the others no longer need it.
     func removed()
     /// Called before each flush of the group.
     func prepareFlush()
-    /// Called after entries were applied.
     func applied()
     /// When the machine must be called even if nothing happens, in nanoseconds.
     var nextDeadline: UInt64? { get }
     /// Whether the log is long enough to take a snapshot.
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool
-    /// About how many bytes a snapshot has.
+    /// The approximate size of a snapshot.
     var snapshotBytes: Int { get }
     /// How many entries before a snapshot are kept for members that lag behind.
     var entriesKept: UInt64 { get }
@@ -42,7 +40,6 @@ extension ReplicatedMachine {
 /// the snapshot is complete.
 typealias SnapshotSlices = (_ bytes: inout [UInt8], _ limit: Int) -> Bool
 
-/// A snapshot that cannot be read.
 struct SnapshotUnreadable: Error {}
 
 /// This node's member of one Raft group: the Raft state machine, its records in the node's journal, and its messages on
@@ -78,7 +75,7 @@ final class RaftReplica {
     var floor: UInt64
     /// Whether `Replicas` has this replica in its list of replicas with work to do.
     var isAwake = false
-    /// The deadlines for which the node has an alarm, ordered so that the earliest is last.
+    /// The deadlines of this replica's timers in `Replicas`, in nanoseconds. The earliest is last.
     var alarms: [UInt64] = []
     /// Whether the replica was removed, because its queue was deleted or another member has taken its place.
     var hasEnded = false
@@ -107,11 +104,15 @@ final class RaftReplica {
     /// About how many bytes it takes to rewrite the group in the journal: a snapshot and the entries not yet applied.
     var neededBytes: Int {
         let unappliedEntries = Int(clamping: group.lastPosition.index - group.appliedIndex)
-        return (machine?.snapshotBytes ?? 0) + unappliedEntries * Limits.fetchedOverhead
+        let estimatedEntryBytes = Limits.fetchedOverhead
+        return (machine?.snapshotBytes ?? 0) + unappliedEntries * estimatedEntryBytes
     }
 
     /// About how many bytes of the snapshot in progress have yet to be written to the journal.
-    var unwrittenBytes: Int { snapshotInProgress.map { max(0, neededBytes - $0.journaled) } ?? 0 }
+    var unwrittenBytes: Int {
+        guard let journaledBytes = snapshotInProgress?.journaled else { return 0 }
+        return max(0, neededBytes - journaledBytes)
+    }
 
     /// The memory that this replica's snapshots use, in bytes.
     var residentBytes: Int {
@@ -119,7 +120,7 @@ final class RaftReplica {
         snapshots.reduce(snapshotInProgress?.bytes.count ?? 0) { $0 + $1.bytes.count }
     }
 
-    /// Marks the member here as lost, frees its log and snapshots, and records the loss in the journal.
+    /// Marks this member as lost, frees its log and snapshots, and records the loss in the journal.
     func markLost() {
         isLost = true
         snapshotInProgress = nil
@@ -131,7 +132,7 @@ final class RaftReplica {
 
     // MARK: Events
 
-    /// Notes that the replica has work to do.
+    /// Asks the node to call `advance`, because the replica has work to do.
     func wake() { node.replicas.wake(self) }
 
     /// Passes a message from another member to the Raft group. A lost member ignores it.
@@ -177,8 +178,9 @@ final class RaftReplica {
         wake()
     }
 
-    /// Makes a learner a voter; the group refuses this until the learner has caught up. If the learner replaces a
-    /// member that has lost its data, that member is removed instead, and a later call promotes the learner.
+    /// Tries to make one learner a voter. The group refuses this until the learner has caught up. If the learner
+    /// replaces a member that has lost its data, this call removes the lost member, and a later call promotes the
+    /// learner.
     func promoteLearners() {
         let membership = group.membership
         for learner in membership.learners {
@@ -204,7 +206,7 @@ final class RaftReplica {
         guard isLeader, members.contains(lostMember), lostMember.incarnation < incarnation else { return }
         let isAlreadyReplaced = members.contains { $0.node == lostMember.node && lostMember < $0 }
         guard !isAlreadyReplaced else { return }
-        // If this is refused now, the node asks again.
+        // If the group refuses the change now, the lost member's node asks again.
         try? change(.addLearner(MemberID(node: lostMember.node, incarnation: incarnation)))
     }
 

@@ -23,8 +23,7 @@ final class Replicas {
     var alarmCount: Int { alarms.count }
     /// About how many alarms belong to replicas that were removed.
     private var staleAlarms = 0
-    /// The number of stale alarms that is always tolerated. Above it, the heap is rebuilt once they make up more than
-    /// half of it.
+    /// The heap of alarms is rebuilt when its stale alarms exceed both this number and half of the heap.
     private static let staleAlarmsTolerated = 1024
     /// The other nodes that can be reached, ascending, and the incarnation of each.
     private(set) var upNodes: [UInt32] = []
@@ -39,7 +38,7 @@ final class Replicas {
         wake(replica)
     }
 
-    /// Ends a replica. Its alarms stay in the heap, where they are ignored, until enough have piled up to rebuild it.
+    /// Ends a replica. Its alarms stay in the heap and are ignored. The heap is rebuilt once many have piled up.
     func remove(_ replica: RaftReplica) {
         replica.hasEnded = true
         byGroup[replica.group.id] = nil
@@ -127,8 +126,8 @@ final class Replicas {
     /// The first segment that the journal must keep for the groups; nil without any.
     var floor: UInt64? { all.map(\.floor).min() }
 
-    /// Writes a snapshot of each of the groups that still have records in `segment` or earlier, so that those segments
-    /// can be removed. Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
+    /// Frees the journal up to and including `segment`, by writing a new snapshot of each group that still has records
+    /// there. Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
     func rewrite(through segment: UInt64, freeing bytes: Int) {
         let blockingReplicas = all.filter { $0.floor <= segment }
         let totalBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }

@@ -7,7 +7,6 @@ internal import WarrenRaft
 /// Used on the node's loop only. The caller that runs the cluster owns it, so that the recording outlives the node.
 /// While no queue is watched, the only cost for a publish is a check of `isWatching`.
 package final class TimelineRecorder {
-    /// One watched queue.
     private struct Watch {
         let id: QueueID
         /// The engine's numeric id of the queue (`Queue.id`); nil while the queue is not declared.
@@ -30,11 +29,9 @@ package final class TimelineRecorder {
     private var waiting: [Waiting] = []
     /// The events, oldest first.
     private var events: [TimelineReading.Seen] = []
-    /// How many events are kept.
     private static let maxEvents = 512
     private var leader: (name: String, term: UInt64)?
 
-    /// A recorder that watches no queue yet.
     package init() {}
 
     // MARK: Recording
@@ -62,7 +59,7 @@ package final class TimelineRecorder {
         watches[index].confirms.add(count, at: now)
     }
 
-    /// The numeric ids of those `candidates` that are watched.
+    /// Returns the ids of the watched queues among `candidates`.
     func watched(of candidates: [Queue]) -> [UInt64] {
         candidates.map(\.id).filter { id in watches.contains { watch in watch.number == id } }
     }
@@ -73,17 +70,17 @@ package final class TimelineRecorder {
         guard outcome != .refused else { return }
         for queue in queues {
             guard let index = watches.firstIndex(where: { $0.number == queue.id }) else { continue }
-            guard outcome == .mustBeDurable else {
+            if outcome == .mustBeDurable {
+                addWaitingPublish(watch: index, until: node.store.journal.appended)
+            } else {
                 watches[index].confirms.add(1, at: node.now)
-                continue
             }
-            addWaitingPublish(watch: index, until: node.store.journal.appended)
         }
     }
 
     /// Notes a publish to a watched queue that is confirmed once the journal is durable up to `position`.
     private func addWaitingPublish(watch index: Int, until position: JournalPosition) {
-        // Share the last entry if it is for the same queue and already waits for this position or a later one.
+        // Add the publish to the last entry, if that entry is for the same queue and waits at least as long.
         if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == index,
             waiting[lastIndex].position >= position
         {
@@ -165,7 +162,6 @@ package final class TimelineRecorder {
                 at: now.milliseconds, kind: .caughtUp, node: name, vhost: watch.id.vhost, queue: watch.id.name))
     }
 
-    /// Adds an event to the timeline.
     package func note(_ event: ClusterTimeline.Event) { note(event, waiting: 0) }
 
     private func note(_ event: ClusterTimeline.Event, waiting: Int) {
@@ -202,7 +198,6 @@ package final class TimelineRecorder {
 
 /// The events and confirms of a recorder over a span of time.
 package struct TimelineReading: Sendable {
-    /// An event that a node saw.
     package struct Seen: Sendable {
         package let event: ClusterTimeline.Event
         /// Publishes of the node's clients that waited for the queue at that moment.
@@ -214,7 +209,7 @@ package struct TimelineReading: Sendable {
     /// The confirms of each watched queue, by bucket.
     package let confirms: [(queue: QueueID, counts: [Int])]
 
-    /// When the first bucket of a reading begins.
+    /// Rounds `moment` down to the start of its bucket, which is where a reading from that moment begins.
     package static func start(from moment: Instant) -> Instant { ConfirmBuckets.start(of: moment) }
 }
 

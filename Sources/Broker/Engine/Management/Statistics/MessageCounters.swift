@@ -86,7 +86,7 @@ extension CounterSamples<MessageCounters> {
     }
 }
 
-/// How the number of a queue's messages has changed between the last two samples of its counters.
+/// The change in a queue's ready and unacknowledged messages between the last two samples.
 struct QueueGrowth {
     private var last: (ready: Int, unacked: Int) = (0, 0)
     private var change: (ready: Int, unacked: Int) = (0, 0)
@@ -106,14 +106,12 @@ struct QueueGrowth {
     }
 }
 
-/// Message counts of an exchange.
 struct ExchangeCounters {
     var publishIn: UInt64 = 0
     /// The copies of the incoming messages that were routed to queues.
     var publishOut: UInt64 = 0
 }
 
-/// Bytes received and sent on a connection.
 struct ByteCounters {
     var received: UInt64 = 0
     var sent: UInt64 = 0

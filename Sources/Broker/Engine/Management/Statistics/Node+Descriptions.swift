@@ -104,7 +104,7 @@ extension Node {
         }
         info.arguments = queue.settings.arguments.json
         let policy = queue.policy
-        // The name is empty if no ordinary policy is known to match, for example if only an operator policy does.
+        // An empty name means that no ordinary policy is known to match, for example if only an operator policy does.
         info.policy = policy.flatMap { $0.name.isEmpty ? nil : $0.name }
         info.operatorPolicy = policy?.operatorName
         info.effectivePolicyDefinition = policy?.definition.json ?? [:]
@@ -161,7 +161,7 @@ extension Node {
         let queue: Queue = consumer.queue
         guard queue.settings.hasSingleActiveConsumer else { return true }
         if let classic = queue.classic { return classic.rotation.single === consumer }
-        // In a quorum queue, the active consumer is first in the succession. Only a node with a member knows it.
+        // A quorum queue lists its active consumer first in `succession`. Only a node with a member has that list.
         guard let activeConsumer = queue.quorum?.member?.machine.succession.first else { return nil }
         return activeConsumer.node == number && activeConsumer.id == consumer.subscription
     }
@@ -182,7 +182,7 @@ extension Node {
         info.autoDelete = exchange.settings.isAutoDelete
         info.internal = exchange.settings.isInternal
         info.arguments = exchange.settings.arguments.json
-        // The name is empty if no policy is known to match.
+        // An empty name means that no policy is known to match.
         info.policy = exchange.policy(of: host.policies).flatMap { $0.name.isEmpty ? nil : $0.name }
         info.publishIn = exchange.samples.measured(exchange.counters.publishIn, \.publishIn)
         info.publishOut = exchange.samples.measured(exchange.counters.publishOut, \.publishOut)
@@ -225,7 +225,7 @@ extension Node {
         return info
     }
 
-    /// Describes a channel. `withConsumers` is for a single channel's details, not for lists.
+    /// Describes a channel. Pass `withConsumers` to include its consumers, which lists of channels leave out.
     func info(of channel: Channel, withConsumers: Bool) -> ChannelInfo {
         var info = ChannelInfo(name: channel.name)
         info.number = Int(channel.number)

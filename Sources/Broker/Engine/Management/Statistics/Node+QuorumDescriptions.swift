@@ -61,7 +61,7 @@ extension Node {
         }
     }
 
-    /// A watched quorum queue as a timeline shows it.
+    /// Describes a quorum queue's leader and members for the failover timeline.
     func quorumTimeline(of queue: Queue, _ id: QueueID) -> ClusterTimeline.Queue {
         let holders = quorumHolders(of: queue)
         return ClusterTimeline.Queue(

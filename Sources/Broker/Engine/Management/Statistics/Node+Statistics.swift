@@ -26,7 +26,8 @@ extension Node {
     /// Called at the end of a tick: sets the timer for the next sample if anything has happened.
     func noteActivity() {
         let activity = activity
-        if statistics.beginSampling(activity: activity) { scheduleNextSample() }
+        let needsTimer = statistics.beginSampling(activity: activity)
+        if needsTimer { scheduleNextSample() }
     }
 
     private func scheduleNextSample() {

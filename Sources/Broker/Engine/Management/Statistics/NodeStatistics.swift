@@ -4,8 +4,8 @@ internal import WarrenManagementModel
 struct NodeStatistics {
     /// Messages of all channels, relays included.
     var messages = MessageCounters()
-    /// The part of `messages` that belongs to clients of other nodes, which count it themselves. Most of it comes from
-    /// relay channels that have closed.
+    /// The part of `messages` that was relayed for clients of other nodes. Those nodes report it, so `ownMessages`
+    /// leaves it out.
     private var relayed = MessageCounters()
     private(set) var samples = CounterSamples(MessageCounters())
 
@@ -13,7 +13,7 @@ struct NodeStatistics {
     private var sampledActivity: UInt64 = 0
     private var quietSamples = 0
 
-    // Totals for Prometheus. They are not updated per message. Channels and exchanges add their counts when they end.
+    // Totals for Prometheus. They are not updated per message: channels and vhosts add their counts when they end.
     private var connectionsOpened = 0
     private var channelsOpened = 0
     private var queuesDeclared = 0
@@ -24,12 +24,12 @@ struct NodeStatistics {
 
     mutating func connectionOpened() { connectionsOpened += 1 }
     mutating func channelOpened() { channelsOpened += 1 }
-    /// Keeps the count of a channel that has ended, so that the node's total does not fall.
+    /// Adds the publishes of a channel that has ended, so that the node's total does not fall.
     mutating func channelEnded(publishedWithConfirm count: UInt64) { publishedWithConfirm &+= count }
     mutating func queueDeclared() { queuesDeclared += 1 }
     mutating func queueCreated() { queuesCreated += 1 }
     mutating func queueDeleted() { queuesDeleted += 1 }
-    /// Keeps the count of a deleted vhost, so that the node's total does not fall.
+    /// Adds the messages that a deleted vhost had routed, so that the node's total does not fall.
     mutating func virtualHostDeleted(routed count: UInt64) { routed &+= count }
 
     /// Resets the counts of messages and queues, so that they do not include what a recovery has restored.
@@ -48,7 +48,8 @@ struct NodeStatistics {
     /// The message counts without those of other nodes' clients that were passed to `exclude`.
     var ownMessages: MessageCounters { messages.minus(relayed) }
 
-    /// Fills in the totals. The arguments are the counts of the channels and exchanges that are still there.
+    /// Fills in the totals since the node started. `publishedWithConfirm` and `routed` are the counts of the channels
+    /// and exchanges that still exist. They are added to the counts of those that have ended.
     func addTotals(to figures: inout NodeFigures, publishedWithConfirm: UInt64, routed: UInt64) {
         figures.connectionsOpened = connectionsOpened
         figures.channelsOpened = channelsOpened

@@ -18,13 +18,13 @@ struct EvictionProgress {
     var spilledUpTo: UInt64 = 0
     /// Messages up to this sequence have been checked for eviction.
     var evictedUpTo: UInt64 = 0
-    /// The value of `lastSequence` when eviction last ran to completion. There is nothing to do until it changes.
+    /// The queue's `lastSequence` when eviction last ran to completion. Eviction has nothing to do until that changes.
     var doneAt: UInt64?
     /// The bytes of late messages: those that were requeued, or reached a mirror, after eviction had passed their
     /// position. Once there are enough of them, `spilledUpTo` and `evictedUpTo` are reset to the head.
     var lateBytes = 0
-    /// Messages in `ready` up to this sequence need not be checked again after `lateBytes` has caused a reset, because
-    /// all late messages are in `sorted`.
+    /// When eviction restarts at the head, it skips the messages in `ClassicQueue.ready` up to this sequence. It has
+    /// evicted them already, and late messages are never in that list.
     var readyEvictedUpTo: UInt64 = 0
 }
 
@@ -39,7 +39,7 @@ extension ClassicQueue {
     /// Returns false if the first message cannot be used yet, because it is only on disk or the disk has failed. Starts
     /// to read that message if necessary, and reads ahead so that consumers need not wait for the following ones.
     @inline(never)
-    func prepareHead() -> Bool {
+    func ensureHeadIsLoaded() -> Bool {
         guard let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
         if head.isCold {
@@ -58,7 +58,8 @@ extension ClassicQueue {
     /// Whether it is time for the next disk read, because consumers have used up at least half of the messages that the
     /// previous read covered.
     private func isReadAheadDue(head: QueueEntry) -> Bool {
-        // The sequences in `sorted` may have gaps, so count the messages taken instead.
+        // While messages come from `sorted`, whose sequences may have gaps, rely on a countdown instead of comparing
+        // sequences.
         guard sorted.isEmpty else { return reading.messagesUntilCheck < 0 }
         let halfRun = UInt64(reading.runLength / 2)
         return reading.checkedUpTo < head.sequence + halfRun
@@ -157,7 +158,8 @@ extension ClassicQueue {
             }
             return node.store.allocate(readBack: publish, at: entry.location)
         }
-        return record.map(entry.warmed)
+        guard let record else { return nil }
+        return entry.warmed(at: record)
     }
 
     /// Resumes the dead-lettering and the deliveries that waited for messages to be read from disk.
@@ -181,7 +183,8 @@ extension ClassicQueue {
     /// necessary. Each message examined reduces `budget` by one. Returns true if the budget ran out.
     func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
         guard !queue.isDeleted, readyCount > 0 else { return false }
-        // Share `keptBytes` among the priority levels, because the head of any level may soon be the head of the queue.
+        // Keep the first messages of every priority level in memory, because any level may be delivered from next. The
+        // levels share `keptBytes` equally.
         for level in levels {
             let mayHaveMore = evict(level, keeping: keptBytes / levels.count, &budget)
             if mayHaveMore { return true }
@@ -214,11 +217,11 @@ extension ClassicQueue {
     private func lastSequenceToKeep(in level: Int, keptBytes: Int) -> UInt64 {
         var count = 0
         var bytes = 0
+        // Start just before the level's first message.
         var lastKeptSequence = sequence(ofArrival: 0, in: level)
         func keepIfRoom(_ entry: QueueEntry) -> Bool {
-            guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
-                return false
-            }
+            let hasRoom = count < Limits.keptWarm / levels.count && bytes < keptBytes
+            guard hasRoom, self.level(of: entry) == level else { return false }
             count += 1
             bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
             lastKeptSequence = entry.sequence
@@ -234,14 +237,15 @@ extension ClassicQueue {
 
     /// Called when a message is inserted into `sorted`, possibly at a position that eviction has already passed. Makes
     /// sure that eviction returns to it; see `EvictionProgress.lateBytes`.
-    func noteLate(_ entry: QueueEntry) {
+    func revisitForEviction(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
         let level = level(of: entry)
         let checkedUpTo = max(eviction[level].spilledUpTo, eviction[level].readyEvictedUpTo)
-        if entry.sequence <= checkedUpTo {
+        let hasEvictionPassed = entry.sequence <= checkedUpTo
+        if hasEvictionPassed {
             eviction[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
         } else {
-            // Eviction has not passed this position yet, so its next run will find the message.
+            // Make eviction run again. It has not passed this position yet, so it will find the message.
             eviction[level].doneAt = nil
         }
     }
@@ -249,11 +253,11 @@ extension ClassicQueue {
     /// Writes the messages of a level that follow `lastKeptSequence` to the journal, unless they are there already, so
     /// that they can be evicted later. Continues where the last call stopped.
     private func spill(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) {
-        _ = replace(in: level, after: max(lastKeptSequence, eviction[level].spilledUpTo)) { entry in
+        _ = replaceReady(in: level, after: max(lastKeptSequence, eviction[level].spilledUpTo)) { entry in
             // Stop at this message if the budget is used up, or if the disk cannot take it now.
-            guard budget > 0, !node.store.isBusy,
-                let journaledEntry = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
-            else { return nil }
+            guard budget > 0, !node.store.isBusy else { return nil }
+            let journaledEntry = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
+            guard let journaledEntry else { return nil }
             budget -= 1
             eviction[level].spilledUpTo = entry.sequence
             return journaledEntry
@@ -263,11 +267,11 @@ extension ClassicQueue {
     /// Frees the memory of the messages of a level that follow `lastKeptSequence`. Continues where the last call
     /// stopped, and returns whether it reached the end of the level.
     private func evict(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) -> Bool {
-        replace(in: level, after: max(lastKeptSequence, eviction[level].evictedUpTo)) { entry in
+        replaceReady(in: level, after: max(lastKeptSequence, eviction[level].evictedUpTo)) { entry in
             // Stop at this message if the budget is used up, or if the message has not reached the disk yet.
-            guard budget > 0, entry.sequence <= eviction[level].spilledUpTo,
-                let evictedEntry = entry.isCold ? entry : node.store.eviction.evicted(entry)
-            else { return nil }
+            guard budget > 0, entry.sequence <= eviction[level].spilledUpTo else { return nil }
+            let evictedEntry = entry.isCold ? entry : node.store.eviction.evicted(entry)
+            guard let evictedEntry else { return nil }
             budget -= 1
             if evictedEntry.isCold, !entry.isCold { coldReady += 1 }
             eviction[level].evictedUpTo = entry.sequence
@@ -277,7 +281,7 @@ extension ClassicQueue {
 
     /// Replaces the ready messages of a level that follow `sequence` with the results of `change`, in order. Stops when
     /// `change` returns nil. Returns whether it reached the end.
-    private func replace(in level: Int, after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
+    private func replaceReady(in level: Int, after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         var isInLevel = true
         let replacedAllSorted = sorted.replace(after: sequence) { entry in
             isInLevel = self.level(of: entry) == level

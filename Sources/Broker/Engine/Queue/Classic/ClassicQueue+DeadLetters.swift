@@ -2,13 +2,13 @@ internal import WarrenJournal
 
 /// The state of a classic queue's dead-lettering while it has to wait.
 struct DeadLetterWait {
-    /// When to try again.
+    /// When to retry dead-lettering; nil if no retry is scheduled.
     var retry: Instant?
     /// The sequences of the expired messages among `ClassicQueue.rejected`.
     var expired: Set<UInt64> = []
     /// Whether rejected messages are being read from disk.
     var isFetching = false
-    /// Whether `resumeDeadLettering` will be called once a chunk has been read.
+    /// Whether a chunk of a large body is being read from disk. `resumeDeadLettering` is called when it arrives.
     var isReadingChunks = false
     /// Whether a request has timed out waiting for dead letters; see `catchUp`. Until the queue has caught up, further
     /// requests skip the wait.
@@ -27,16 +27,18 @@ extension ClassicQueue {
         guard !entry.isCold else { return false }
         let hasChunkedBody = entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes
         guard hasChunkedBody else { return true }
-        // The chunks must be in memory too: a target queue may refuse the dead letter, which is then dead-lettered
-        // again from memory. Set the flag before starting a read, because the read may complete synchronously.
+        // The chunks are needed too, because a full target queue may refuse the dead letter and dead-letter it again
+        // straight from memory.
         let wasReading = deadLettering.isReadingChunks
+        // Set the flag before starting a read, because the read may complete synchronously.
         deadLettering.isReadingChunks = true
         let queue: Queue = queue
         let onChunkRead: (Node) -> Void = { [self] _ in
             deadLettering.isReadingChunks = false
             withExtendedLifetime(queue) { resumeDeadLettering() }
         }
-        // Without a callback, no read starts. One read at a time is enough, because it resumes all work in this queue.
+        // `hasChunks` starts a disk read only if it is given a callback. Start none if one is already under way,
+        // because the end of that read resumes all dead-lettering in this queue.
         let hasAllChunks = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : onChunkRead)
         // No read was started, so restore the flag.
         if hasAllChunks { deadLettering.isReadingChunks = wasReading }
@@ -54,8 +56,9 @@ extension ClassicQueue {
             retryDeadLetteringLater()
             return false
         }
-        if coldReady > 0, !prepareHead() { return false }
-        // Use the current first entry, because `prepareHead` may have replaced it with the one that it read back.
+        // A message that is only on disk must be read back first.
+        if coldReady > 0, !ensureHeadIsLoaded() { return false }
+        // Look up the first entry again, because `ensureHeadIsLoaded` may have replaced it.
         return ensureInMemory(firstEntry ?? head)
     }
 
@@ -72,7 +75,7 @@ extension ClassicQueue {
         guard let deadline = deadLettering.retry, deadline <= node.now else { return }
         deadLettering.retry = nil
         deadLetterRejected()
-        noteLength()
+        checkLengthLimit()
         queue.retryPostponed()
     }
 
@@ -102,7 +105,7 @@ extension ClassicQueue {
         guard !queue.isDeleted else { return dropRejected() }
         deadLetterRejected()
         expiryTimerFired()
-        noteLength()
+        checkLengthLimit()
     }
 
     // MARK: Rejected messages

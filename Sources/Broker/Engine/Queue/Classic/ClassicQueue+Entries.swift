@@ -20,7 +20,7 @@ extension ClassicQueue {
     func restored(lastArrival: UInt64, deliveredUpTo: UInt64) {
         lastSequence = lastArrival
         markedUpTo = min(deliveredUpTo, lastArrival)
-        noteLength()
+        checkLengthLimit()
     }
 
     /// The message with this sequence, if it is ready or waits to be dead-lettered; otherwise nil.
@@ -63,7 +63,7 @@ extension ClassicQueue {
 
     /// The ready messages in a range of sequences.
     func entries(in range: ClosedRange<UInt64>) -> [QueueEntry] {
-        // `max` prevents an underflow. It skips no message, because sequences begin with 1.
+        // Sequences begin with 1, so treating a lower bound of 0 as 1 skips no message and avoids an underflow.
         readyEntries(after: max(range.lowerBound, 1) - 1, through: range.upperBound, limit: .max)
     }
 
@@ -89,7 +89,8 @@ extension ClassicQueue {
         // In `ready`, the index of the first later message equals the number of messages to count.
         var count = ready.firstPlace(from: arrival + 1) { $0.sequence }
         if !ready.isEmpty, ready.first.sequence > arrival { count = 0 }
-        // `sorted` is ordered by priority first, so search it up to that arrival number in the lowest priority.
+        // `sorted` is ordered by priority first, so the messages to count are spread over all levels. The last of them
+        // is at or before `upperBound`.
         let upperBound = highestSequence(ofArrival: arrival)
         _ = sorted.visit(limit: .max) { entry in
             if entry.arrival <= arrival { count += 1 }

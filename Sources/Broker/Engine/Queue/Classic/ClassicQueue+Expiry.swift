@@ -13,18 +13,18 @@ extension ClassicQueue {
         let expiryCutoff = node.now.nanoseconds + (includingNow ? 1 : 0)
         while let expiry = firstExpiry, expiry < expiryCutoff {
             // A message that was still valid when it arrived for a waiting consumer is delivered, not dropped.
-            let isForConsumer = wasValidOnArrivalForConsumer(expiry: expiry)
-            guard budget > 0, !isForConsumer else {
+            let isHeadDeliverable = wasValidOnArrivalForConsumer(expiry: expiry)
+            if isHeadDeliverable || budget <= 0 {
                 // Check again in the next tick.
                 setExpiryTimer(at: Instant(nanoseconds: node.now.nanoseconds + 1))
-                return isForConsumer
+                return isHeadDeliverable
             }
             budget -= 1
             if setExpiredHeadAside() { continue }
             guard canDropHead() else { return false }
             if let entry = removeFirst() { node.deadLetter(entry, of: queue, .expired) }
         }
-        if readyCount == 0 { hasExpiring = false } else { watchHead() }
+        if readyCount == 0 { hasExpiring = false } else { setTimerForHeadExpiry() }
         return true
     }
 
@@ -55,11 +55,11 @@ extension ClassicQueue {
         // An internal queue holds committed messages for other nodes. They must not expire on the way.
         guard !queue.virtualHost.isInternal else { return }
         hasExpiring = true
-        watchHead()
+        setTimerForHeadExpiry()
     }
 
     /// Sets a timer for the expiry of the first message.
-    func watchHead() {
+    func setTimerForHeadExpiry() {
         guard let expiry = firstExpiry, expiry != QueueEntry.never else { return }
         // A message counts as expired only after its expiry time has passed.
         setExpiryTimer(at: Instant(nanoseconds: expiry &+ 1))

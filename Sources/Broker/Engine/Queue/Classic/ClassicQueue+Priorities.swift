@@ -6,7 +6,7 @@ internal import WarrenJournal
 /// A message's priority is a part of its sequence; see `QueueEntry.sequence`. A queue with priorities keeps all its
 /// messages in `sorted`. So the journal and the mirrors keep the order without knowing about priorities.
 extension ClassicQueue {
-    /// The levels of the queue: one for each priority, the highest first.
+    /// The priority levels. Level 0 holds the messages with the highest priority.
     var levels: Range<Int> { 0..<Int(maxPriority) + 1 }
 
     /// The message's priority level, which is stored in the high bits of its sequence. Level 0 is the highest priority.
@@ -31,8 +31,8 @@ extension ClassicQueue {
         return sequence(ofArrival: lastArrival + 1, in: priorityLevel)
     }
 
-    /// Computes `readyRanges` for a queue with priorities. Within a priority level, no message above `takenUpTo[level]`
-    /// has ever left the queue. So one range covers all of these, even though their sequences have gaps.
+    /// Computes `readyRanges` for a queue with priorities. Each level gets one range for its messages that have never
+    /// left the queue, and one more range for each requeued message.
     var readyRangesByLevel: [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for level in levels {

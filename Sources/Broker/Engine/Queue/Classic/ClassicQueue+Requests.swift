@@ -14,7 +14,7 @@ extension ClassicQueue {
         deliverWaiting(budget: &budget)
         dropExpiredAndSurplus(budget: &budget)
         switch pending.request {
-        // A deletion waits for dead letters by its own rule; see `mustWait`.
+        // A cancellation only needs the deliveries above, and a deletion waits in `mustWait` instead.
         case .deleteQueue, .cancel: return true
         default: break
         }
@@ -26,7 +26,7 @@ extension ClassicQueue {
         let readyBefore = readyCount
         if hasExpiring { _ = dropExpired() }
         budget -= max(0, readyBefore - readyCount)
-        if isNotedOverLength { _ = dropHead(budget: &budget) }
+        if isScheduledForTrimming { _ = dropHead(budget: &budget) }
         // Once nothing is left to drop, the queue has caught up, and requests may wait for it again.
         if !mustDropHead(through: .max) { deadLettering.isBehind = false }
     }
@@ -64,11 +64,13 @@ extension ClassicQueue {
             return .declared(queue: queue.name, messages: readyCount, consumers: queue.consumers.count)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
             if ifUnused, !queue.consumers.isEmpty {
-                // The deletion may have been waiting for dead letters. A later deletion starts a new wait.
+                // This deletion may have been waiting for dead letters. Clear its deadline, so that a later deletion
+                // gets a new one.
                 deadLettering.deletion = nil
                 throw refusedDeletion("in use")
             }
-            if mustWait(toCarryOut: request, from: origin) { return nil }
+            let isPostponed = mustWait(toCarryOut: request, from: origin)
+            if isPostponed { return nil }
             if ifEmpty, readyCount > 0 { throw refusedDeletion("not empty") }
             return node.proposeDeletion(of: queue, from: origin)
         case .purgeQueue:

@@ -7,7 +7,7 @@ extension ClassicQueue {
         if limits.expires != nil, queue.consumers.isEmpty { watchUse() }
     }
 
-    /// Whether the queue has been unused for as long as `expires` allows.
+    /// Whether the queue's `x-expires` countdown has run out.
     var isUnusedTooLong: Bool {
         guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else {
             return false

@@ -7,7 +7,6 @@ internal import WarrenJournal
 /// enqueueing, regardless of priority; see `QueueEntry.sequence`. All sequences in `sorted` are lower than those in
 /// `ready`.
 final class ClassicQueue {
-    /// The queue that owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
@@ -34,20 +33,19 @@ final class ClassicQueue {
     @exclusivity(unchecked) var coldReady = 0
     /// The messages that unfinished commits have put into the queue.
     @exclusivity(unchecked) var openCommits = OpenCommits()
-    /// The highest arrival of a message that was delivered or marked as redelivered since the node started. On a
-    /// mirror, it is the highest that the leader has reported.
+    /// The highest arrival number of any message that was delivered or marked as redelivered since the node started. A
+    /// mirror stores the number that its leader has reported.
     @exclusivity(unchecked) var deliveredUpTo: UInt64 = 0
-    /// Messages up to this arrival are marked as redelivered: a client may have received them before a restart, or from
-    /// an earlier leader. A message without the mark has never been delivered (RabbitMQ, "Reliability Guide").
-    /// Deliveries wait for neither the disk nor the mirrors, so after a crash it is unknown which messages were
-    /// delivered.
+    /// Messages up to this arrival number are delivered with the `redelivered` flag, because a client may have received
+    /// them before a restart or from an earlier leader. Deliveries are not recorded durably, so it is unknown which of
+    /// them were really delivered (RabbitMQ, "Reliability Guide").
     @exclusivity(unchecked) var markedUpTo: UInt64 = 0
 
     @exclusivity(unchecked) var rotation: ConsumerRotation
     /// Whether the queue is in the node's list of queues that have something to deliver.
     @exclusivity(unchecked) var isScheduled = false
     /// Whether the queue is in the node's list of queues that exceed their length limit.
-    private(set) var isNotedOverLength = false
+    private(set) var isScheduledForTrimming = false
     /// Whether requeued messages have taken the queue over its length limit. A new message goes to a waiting consumer
     /// before the limit applies, but for a requeued one the limit applies first, as in RabbitMQ.
     @exclusivity(unchecked) private var isOverLengthByRequeue = false
@@ -62,14 +60,14 @@ final class ClassicQueue {
     var eviction: [EvictionProgress]
     var deadLettering = DeadLetterWait()
 
-    /// Whether there may be messages that expire; without any, expiry costs nothing.
+    /// Whether the queue may hold messages with an expiry time. If not, all expiry checks are skipped.
     @exclusivity(unchecked) var hasExpiring = false
-    /// When the first message expires; nil if no timer is set for that.
+    /// The deadline of the timer for message expiry; nil if no such timer is set.
     var watchedExpiry: Instant?
     /// The time at which a message arrived in the empty queue while a consumer was waiting. Until that consumer has had
     /// its turn, expiry is judged by this time. Otherwise a message with a TTL of 0 would never be delivered.
     @exclusivity(unchecked) var arrivalForConsumer: Instant?
-    /// When the `expires` countdown began.
+    /// When the queue was last used, which is when its `x-expires` countdown began.
     var lastUsed: Instant
     /// When the `expires` limit is checked next. A timer that fires before this time belongs to an old limit and is
     /// ignored.
@@ -107,14 +105,12 @@ final class ClassicQueue {
         deliveredUpTo = lastArrival
     }
 
-    /// Adds the size of a message that has become ready to the queue's byte counts.
     @inline(__always)
     func addBytes(of entry: QueueEntry) {
         readyBytes &+= Int(entry.bodyBytes)
         readyPersistentBytes &+= entry.persistentBytes
     }
 
-    /// Subtracts the size of a message that is no longer ready from the queue's byte counts.
     @inline(__always)
     func subtractBytes(of entry: QueueEntry) {
         readyBytes &-= Int(entry.bodyBytes)
@@ -146,9 +142,10 @@ final class ClassicQueue {
         sorted.insert(entry)
         if let mirrorLeader { mirrorLeader.returned(entry) }
         addBytes(of: entry)
-        if entry.isCold { coldReady += 1 } else { noteLate(entry) }
-        noteLength()
-        isOverLengthByRequeue = isNotedOverLength
+        if entry.isCold { coldReady += 1 } else { revisitForEviction(entry) }
+        checkLengthLimit()
+        // If the queue is now too long, `deliver` must drop its oldest messages before it delivers any.
+        isOverLengthByRequeue = isScheduledForTrimming
         if entry.expiry != QueueEntry.never { noteExpiring() }
         if !isScheduled { schedule() }
     }
@@ -170,15 +167,14 @@ final class ClassicQueue {
         return isFull(forBodyBytes: bodyBytes)
     }
 
-    /// If the queue would refuse one more message, delivers to the waiting consumers now instead of later in the tick.
-    /// Consumers without credit then leave the rotation. This matters because `refuses` assumes that waiting consumers
-    /// will empty the queue, so all publishes from one socket read could otherwise bypass the limit.
+    /// Lets a full `reject-publish` queue deliver to its waiting consumers at once, instead of later in the tick. This
+    /// removes the consumers without credit from the rotation. Otherwise `refuses` would keep assuming that they will
+    /// empty the queue, and would let every publish of one socket read through.
     func makeRoom(forBodyBytes bodyBytes: Int) {
         guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn
         deliverWaiting(budget: &budget)
-        // A message with a TTL of 0 that no consumer has taken must not cause the next publish of the same socket read
-        // to be refused.
+        // Drop messages with a TTL of 0 that no consumer has taken, so that they do not take up room.
         if hasExpiring, rotation.activeCount == 0 { _ = dropExpired(includingNow: true) }
     }
 
@@ -204,8 +200,8 @@ final class ClassicQueue {
         return isOverLength || head.expiry < node.now.nanoseconds
     }
 
-    /// The highest arrival among the messages at the head that are waiting to be dead-lettered because they have
-    /// expired or exceed the length limit; 0 if there are none.
+    /// The arrival number of the newest message that must be dead-lettered now, because it has expired or exceeds the
+    /// length limit; 0 if there is none.
     var lastArrivalToDeadLetter: UInt64 {
         guard queue.deadLetters != nil else { return 0 }
         var highestArrival: UInt64 = 0
@@ -229,9 +225,9 @@ final class ClassicQueue {
 
     /// If the queue exceeds its length limit, asks the node to drop the oldest messages after this tick's deliveries.
     @inline(never)
-    func noteLength() {
-        guard !isNotedOverLength, limits.limitsLength, isOverLength else { return }
-        isNotedOverLength = true
+    func checkLengthLimit() {
+        guard !isScheduledForTrimming, limits.limitsLength, isOverLength else { return }
+        isScheduledForTrimming = true
         node.work.add(overLength: queue)
     }
 
@@ -239,16 +235,17 @@ final class ClassicQueue {
     /// `budget` by one. Returns false if the budget ran out first, so that the caller must call again.
     func dropHead(budget: inout Int) -> Bool {
         while isOverLength, budget > 0 {
-            // Stop if the first message cannot be dead-lettered yet. `noteLength` is called again once it can be.
+            // Stop if the first message cannot be dead-lettered yet. `checkLengthLimit` is called again once it can be.
             guard canDropHead() else { break }
             guard let entry = removeFirst() else { break }
             node.deadLetter(entry, of: queue, .maxLength)
             budget -= 1
         }
         // Update the timer, because the new head may expire earlier than the dropped messages.
-        if hasExpiring { watchHead() }
-        if isOverLength, budget <= 0 { return false }
-        isNotedOverLength = false
+        if hasExpiring { setTimerForHeadExpiry() }
+        let hasRunOutOfBudget = isOverLength && budget <= 0
+        if hasRunOutOfBudget { return false }
+        isScheduledForTrimming = false
         isOverLengthByRequeue = false
         return true
     }
@@ -260,7 +257,7 @@ final class ClassicQueue {
     func popFirst() -> QueueEntry? {
         if isHeldBack { return nil }
         if hasExpiring, !dropExpired() { return nil }
-        if coldReady > 0, !prepareHead() { return nil }
+        if coldReady > 0, !ensureHeadIsLoaded() { return nil }
         guard var entry = removeFirst() else { return nil }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetMarks { markedUpTo = 0 }
@@ -268,7 +265,7 @@ final class ClassicQueue {
         // A client may have received this message before a restart, or from an earlier leader.
         if entry.arrival <= markedUpTo { entry.flags |= QueueEntry.redelivered }
         // Update the timer, because the new head may expire earlier than this message.
-        if hasExpiring { watchHead() }
+        if hasExpiring { setTimerForHeadExpiry() }
         return entry
     }
 
@@ -298,7 +295,7 @@ final class ClassicQueue {
             dropRejected()
         } else {
             // The queue lives on, so its mirrors and the journal must learn of the purge.
-            mirrorLeader?.purged(readyRanges) { readyCount(through: $0) }
+            mirrorLeader?.purged(readyRanges, countThrough: { arrival in readyCount(through: arrival) })
             node.store.journalPurge(of: self)
         }
         var removed = RemovedEntries(ready: EntryRing(), sorted: SortedEntries())
@@ -315,7 +312,8 @@ final class ClassicQueue {
 
     /// Puts a consumer back into the rotation, so that it gets deliveries again.
     func resume(_ consumer: Consumer) {
-        if rotation.add(consumer), !isScheduled { schedule() }
+        let wasAdded = rotation.add(consumer)
+        if wasAdded, !isScheduled { schedule() }
     }
 
     /// Called when a consumer has left the queue. Restarts the `x-expires` countdown. If it was the single active
@@ -324,8 +322,9 @@ final class ClassicQueue {
         touch()
         let wasSingleActive = rotation.removed(consumer)
         guard wasSingleActive else { return }
-        // Among consumers with the same priority, `min` returns the first one, which is the oldest.
-        if let successor = queue.subscribed.min(by: { $0.priority > $1.priority }) { resume(successor) }
+        func hasHigherPriority(_ left: Consumer, _ right: Consumer) -> Bool { left.priority > right.priority }
+        // `min` returns the consumer that sorts first. In a tie, that is the oldest one.
+        if let successor = queue.subscribed.min(by: hasHigherPriority) { resume(successor) }
     }
 
     /// Asks the node to call `deliver` in the next tick, if there are messages and consumers.
@@ -371,8 +370,8 @@ final class ClassicQueue {
         let share = min(budget, Limits.deliveriesPerTurn)
         let unusedShare = deliver(budget: share)
         budget -= share - unusedShare
-        // The next message will find a consumer waiting. Record that here, because `append` does not while the queue is
-        // scheduled; see `arrivalForConsumer`.
+        // A consumer is still waiting, so the next message must reach it even with a TTL of 0. `append` would normally
+        // record that, but it does not while the queue is scheduled.
         if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
 
@@ -415,7 +414,7 @@ extension Queue {
         guard let classic else { preconditionFailure("`Node.publish` gives only local queues a record") }
         counters.publish &+= 1
         classic.append(record, bodyBytes: bodyBytes, flags: flags, expiry: self.expiry(of: expiry))
-        if limits.limitsLength { classic.noteLength() }
+        if limits.limitsLength { classic.checkLengthLimit() }
     }
 
     /// The expiry of a new message: the earlier of its own expiry and the end of the queue's message TTL.

@@ -11,7 +11,7 @@ struct ConsumerRotation {
     /// many.
     private var cancelledCount = 0
 
-    /// Whether the queue has a single active consumer. If so, `single` is that consumer.
+    /// Whether the queue was declared with `x-single-active-consumer`. If so, `single` is the active consumer.
     let isSingle: Bool
     private(set) var single: Consumer?
 
@@ -34,8 +34,8 @@ struct ConsumerRotation {
         return true
     }
 
-    /// Returns the consumer whose turn it is; nil if none can take a delivery. Consumers before it that are cancelled,
-    /// have no credit or whose channel cannot send are removed. `Queue.resume` adds the latter two kinds again later.
+    /// Returns the consumer whose turn it is; nil if none can take a delivery. On the way, it removes consumers that
+    /// are cancelled or cannot take a delivery now. `Queue.resume` adds a consumer again once it can.
     @inline(__always)
     mutating func next() -> Consumer? {
         while let consumer = consumers.first {

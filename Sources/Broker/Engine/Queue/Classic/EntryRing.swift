@@ -68,7 +68,7 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         var low = 1
         var high = count
         let distance = key - keyOf(first)
-        // Keys ascend, so the entry is at most `distance` places after the first.
+        // Each key is at least 1 higher than the previous one, so the wanted index is at most `distance`.
         if distance < UInt64(count) {
             high = Int(distance)
             if keyOf(self[high]) == key { return high }
@@ -84,7 +84,7 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
     mutating func removeFirst() {
         precondition(count > 0)
         count &-= 1
-        // An empty ring starts again at the beginning of its block.
+        // If the ring is now empty, reuse the current block from its beginning.
         head = count == 0 ? 0 : head &+ 1
         if head == Self.blockEntries { dropFirstBlock() }
     }

@@ -35,7 +35,6 @@ struct OpenCommits {
         return existingIndex == nil
     }
 
-    /// Stops counting the messages of a commit that has completed.
     mutating func end(_ commit: UInt64) {
         guard let index = parts.firstIndex(where: { $0.commit == commit }) else { return }
         let part = parts.remove(at: index)
@@ -53,6 +52,6 @@ extension ClassicQueue {
     /// length limit, so the limit is checked again.
     func committed(_ number: UInt64) {
         openCommits.end(number)
-        noteLength()
+        checkLengthLimit()
     }
 }

@@ -1,5 +1,5 @@
-/// A collection of queue entries, sorted by sequence and stored in fixed-size blocks. It holds messages that come back
-/// to a queue.
+/// A collection of queue entries, sorted by sequence and stored in fixed-size blocks. Queues use it for messages that
+/// can be added out of order, such as requeued ones.
 ///
 /// Entries that come in order, as from a closing channel, are appended. Others are inserted into their block, which is
 /// split when it is full. Inserting and removing touch at most two blocks and the list of blocks.
@@ -14,11 +14,11 @@ struct SortedEntries: ~Copyable {
         var lastSequence: UInt64 { entries[end - 1].sequence }
     }
 
-    private static var capacity: Int { 128 }
+    private static var blockCapacity: Int { 128 }
     /// The maximum number of freed blocks at the front of `blocks` before the array is compacted.
     private static var maxDeadBlocks: Int { 1024 }
 
-    /// No block is empty; those before `firstBlock` are freed.
+    /// The blocks before index `firstBlock` have been freed. Every other block holds at least one entry.
     private var blocks: ContiguousArray<Block> = []
     private var firstBlock = 0
     private(set) var count = 0
@@ -31,7 +31,7 @@ struct SortedEntries: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        (blocks.count - firstBlock) * Self.capacity * MemoryLayout<QueueEntry>.stride
+        (blocks.count - firstBlock) * Self.blockCapacity * MemoryLayout<QueueEntry>.stride
     }
 
     var first: QueueEntry? { count > 0 ? blocks[firstBlock].entries[blocks[firstBlock].start] : nil }
@@ -39,15 +39,16 @@ struct SortedEntries: ~Copyable {
     /// Inserts an entry in the order of sequences. An entry that sorts after all others is simply appended.
     mutating func insert(_ entry: QueueEntry) {
         count += 1
-        guard firstBlock < blocks.count, let lastBlock = blocks.last, entry.sequence < lastBlock.lastSequence else {
+        let hasLiveBlocks = firstBlock < blocks.count
+        guard hasLiveBlocks, let lastBlock = blocks.last, entry.sequence < lastBlock.lastSequence else {
             return append(entry)
         }
         insert(entry, into: blockIndex(for: entry.sequence))
     }
 
     private mutating func append(_ entry: QueueEntry) {
-        if firstBlock == blocks.count || blocks[blocks.count - 1].end == Self.capacity {
-            blocks.append(Block(entries: .allocate(capacity: Self.capacity)))
+        if firstBlock == blocks.count || blocks[blocks.count - 1].end == Self.blockCapacity {
+            blocks.append(Block(entries: .allocate(capacity: Self.blockCapacity)))
         }
         let lastIndex = blocks.count - 1
         blocks[lastIndex].entries[blocks[lastIndex].end] = entry
@@ -69,7 +70,7 @@ struct SortedEntries: ~Copyable {
     /// Inserts an entry at its sorted position in the block at `index`. A full block is split first.
     private mutating func insert(_ entry: QueueEntry, into index: Int) {
         var index = index
-        let isFull = blocks[index].start == 0 && blocks[index].end == Self.capacity
+        let isFull = blocks[index].start == 0 && blocks[index].end == Self.blockCapacity
         if isFull {
             split(index)
             if blocks[index].lastSequence < entry.sequence { index += 1 }
@@ -93,10 +94,10 @@ struct SortedEntries: ~Copyable {
 
     /// Moves the upper half of a full block into a new block, which follows it.
     private mutating func split(_ index: Int) {
-        let half = Self.capacity / 2
-        var upperBlock = Block(entries: .allocate(capacity: Self.capacity))
-        upperBlock.entries.initialize(from: blocks[index].entries + half, count: Self.capacity - half)
-        upperBlock.end = Self.capacity - half
+        let half = Self.blockCapacity / 2
+        var upperBlock = Block(entries: .allocate(capacity: Self.blockCapacity))
+        upperBlock.entries.initialize(from: blocks[index].entries + half, count: Self.blockCapacity - half)
+        upperBlock.end = Self.blockCapacity - half
         blocks[index].end = half
         blocks.insert(upperBlock, at: index + 1)
     }

@@ -102,9 +102,15 @@ struct DeathHeader {
             var death = Self.deathEntry(key: key, copies: copies, queue: queue, reason: reason, seconds: seconds)
             if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
-            if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
-            blindCopies = keepsCopies ? key.blindCopies : []
-            self.copies = keepsCopies ? Array((copies + blindCopies).distinct.prefix(Limits.copyKeys)) : []
+            if keepsCopies {
+                let bccKeys = key.blindCopies
+                blindCopies = bccKeys
+                self.copies = Array((copies + bccKeys).distinct.prefix(Limits.copyKeys))
+            } else {
+                headers[CopyHeader.open.rawValue] = nil
+                blindCopies = []
+                self.copies = []
+            }
             parts.setHeaders(headers)
             parts.expiration = nil
             bytes = parts.payload
@@ -126,9 +132,9 @@ struct DeathHeader {
         ]
     }
 
-    /// Whether dead-lettering to a queue would be a cycle: the message was dead-lettered from that queue before, and no
-    /// client has rejected it at that point or since (RabbitMQ, "Dead Letter Exchanges": automatically dead-lettered
-    /// message cycles).
+    /// Whether dead-lettering the message to `queue` would close a cycle. That is so if it has been dead-lettered from
+    /// that queue before, and neither that death nor any later one was a rejection by a client (RabbitMQ, "Dead Letter
+    /// Exchanges": automatically dead-lettered message cycles).
     func isCycle(_ queue: String) -> Bool {
         let name = FieldValue.string(queue)
         guard let latestDeathInQueue = deaths.firstIndex(where: { $0["queue"] == name }) else { return false }
@@ -170,7 +176,8 @@ struct DeathHeader {
         var death = death
         if let index = otherDeaths.firstIndex(where: { haveSameQueueAndReason($0, death) }) {
             death = otherDeaths.remove(at: index)
-            death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
+            let previousCount = death["count"]?.integer ?? 1
+            death["count"] = .int64(previousCount &+ 1)
         }
         death.sort()
         return [death] + otherDeaths
@@ -180,9 +187,9 @@ struct DeathHeader {
         left["queue"] == right["queue"] && left["reason"] == right["reason"]
     }
 
-    /// Keeps the first entry for each queue and reason, and reverses the order of the entries as RabbitMQ does. A kept
-    /// entry that has no `count` gets the number of entries that it stands for. Values that are not tables are dropped,
-    /// and a single entry is returned as it is.
+    /// Reduces an `x-death` list to one entry for each queue and reason, and reverses its order as RabbitMQ does. The
+    /// first entry of each group is kept. If it has no `count`, it gets the size of its group. Values that are not
+    /// tables are dropped.
     private static func grouped(_ values: [FieldValue]) -> [FieldTable] {
         struct QueueAndReason: Hashable {
             let queue: FieldValue?

@@ -14,7 +14,8 @@ struct DeadLetterTurn {
     /// How many more messages, and how many more bytes, may be dead-lettered in this tick.
     var messages = Limits.deadLettersPerTick
     var bytes = Limits.deadLetterBytesPerTick
-    /// Nesting depth: a queue can refuse a dead letter, which is then dead-lettered itself.
+    /// How many dead-letter publishes are nested now. They nest when a full queue refuses a dead letter and
+    /// dead-letters it in turn.
     var depth = 0
     var refused = Deque<RefusedMessage>()
     /// Whether a task is scheduled that dead-letters the messages in `refused`.
@@ -103,7 +104,8 @@ extension Node {
 
     /// Whether a body's chunks may be moved to the dead letter instead of copied, because nothing else can need them.
     private func mayMoveChunks(of entry: QueueEntry) -> Bool {
-        // Another open commit may have settled the message in other queues, and a crash could undo that.
+        // Another unfinished commit may have acked the message in other queues. A crash would undo that ack, and those
+        // queues would then need the chunks again.
         let ownCommitCount = store.currentCommit == nil ? 0 : 1
         let hasOtherCommits = store.openCommits > ownCommitCount
         return store.memory.references(to: entry.record) == 1 && !hasOtherCommits
@@ -157,14 +159,16 @@ extension Node {
         scheduleTask(.control { node in node.runDeadLetterWork(work) })
     }
 
-    /// Whether a refused message must be dead-lettered at once. That is so during a commit, and if the message is
-    /// itself a dead letter: its removal from its old queue is in the current journal batch, so a crash would lose it
-    /// while it waited in memory. Such dead letters may exceed the tick's budget, but only up to a limit, because one
-    /// refusal can cause another.
+    /// Whether a refused message must be dead-lettered now, even though the tick's budget is used up. That is so during
+    /// a commit, and for a message that is itself a dead letter. Such a message has already left its old queue, so a
+    /// crash would lose it while it waited in memory. Because one refusal can cause another, these dead letters may use
+    /// at most one extra budget.
     private var mustDeadLetter: Bool {
         if committing != nil { return true }
         let isDeadLetter = deadLetters.depth > 0
-        let isWithinOverdraft = deadLetters.messages > -Limits.deadLettersPerTick
+        // The remaining budget goes negative once it is exceeded.
+        let messagesOverBudget = -deadLetters.messages
+        let isWithinOverdraft = messagesOverBudget < Limits.deadLettersPerTick
         return isDeadLetter && isWithinOverdraft && !store.isBehind
     }
 
@@ -186,8 +190,9 @@ extension Node {
             }
             store.release(message.record)
         }
-        deadLetters.isServingRefused = !deadLetters.refused.isEmpty
-        return !deadLetters.isServingRefused
+        let isFinished = deadLetters.refused.isEmpty
+        deadLetters.isServingRefused = !isFinished
+        return isFinished
     }
 
     // MARK: One message
@@ -291,10 +296,10 @@ extension Node {
         let oldKey = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)
         let isVirtualHostDeleted = topology.virtualHosts[queue.virtualHost.name] !== queue.virtualHost
-        guard !isVirtualHostDeleted,
-            let originalPublish = PublishMethod(key: oldKey),
-            let scan = try? ContentHeaderScan(payload: oldHeader),
-            let key = target.key(for: originalPublish.routingKey),
+        guard !isVirtualHostDeleted else { return nil }
+        guard let originalPublish = PublishMethod(key: oldKey), let scan = try? ContentHeaderScan(payload: oldHeader)
+        else { return nil }
+        guard let key = target.key(for: originalPublish.routingKey),
             let routeWithoutCopies = route(key, in: queue.virtualHost)
         else { return nil }
         let header = DeathHeader(

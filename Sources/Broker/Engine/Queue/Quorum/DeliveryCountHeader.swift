@@ -42,8 +42,8 @@ extension MessageStore {
     }
 }
 
-/// A content header's payload with `x-delivery-count` among its headers (RabbitMQ, "Quorum Queues": poison message
-/// handling): how often the message came back, as a signed 64-bit number.
+/// Rewrites a content header so that it includes `x-delivery-count`, the number of times that the message has been
+/// requeued (RabbitMQ, "Quorum Queues": poison message handling).
 struct DeliveryCountHeader {
     private static let name = Array("x-delivery-count".utf8)
     /// The size of the table entry: the name's length, the name, the type tag and the value.
@@ -110,7 +110,8 @@ struct DeliveryCountHeader {
         // Copy everything in front of the headers table, and set the flag that says that there is such a table.
         var flagsReader = ByteReader(header, at: Self.flagsOffset)
         copy(0..<Self.flagsOffset)
-        writer.write((flagsReader.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
+        let oldFlags = flagsReader.uint16(.big) ?? 0
+        writer.write(oldFlags | PropertyFlags.headers.rawValue, .big)
         copy((Self.flagsOffset + Self.flagsBytes)..<tableOffset)
         // Write the table with its new length and the count as its last entry. The remaining properties follow.
         let keptPairBytes = (pairs?.count ?? 0) - (oldCountRange?.count ?? 0)

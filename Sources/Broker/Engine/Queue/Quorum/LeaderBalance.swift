@@ -22,9 +22,10 @@ struct LeaderBalance {
         var counts = Dictionary(uniqueKeysWithValues: nodes.map { ($0, 0) })
         for queue in queues { counts[queue.leader, default: 0] += 1 }
         let queues = queues.sorted { $0.id < $1.id }
-        // The loop ends, because each move reduces the sum of the squares of the counts.
+        // The loop ends, because each move makes the counts strictly more even.
         while let move = nextMove(of: queues, leaders: leaders, counts: counts) {
-            if let from = leaders.updateValue(move.to, forKey: move.id) { counts[from, default: 0] -= 1 }
+            if let oldLeader = leaders[move.id] { counts[oldLeader, default: 0] -= 1 }
+            leaders[move.id] = move.to
             counts[move.to, default: 0] += 1
         }
         // A leader that moved several times gets one move, to the last node.
@@ -42,7 +43,9 @@ struct LeaderBalance {
     private static func nextMove(of queues: [Queue], leaders: [UInt64: UInt32], counts: [UInt32: Int]) -> Move? {
         func count(_ node: UInt32) -> Int { counts[node] ?? 0 }
         // In both lists, nodes with the same count are in the order of their numbers.
-        let busiestFirst = counts.keys.sorted { (-count($0), $0) < (-count($1), $1) }
+        let busiestFirst = counts.keys.sorted { left, right in
+            count(left) == count(right) ? left < right : count(left) > count(right)
+        }
         let idlestFirst = counts.keys.sorted { (count($0), $0) < (count($1), $1) }
         for from in busiestFirst {
             for to in idlestFirst where count(from) - count(to) > 1 {

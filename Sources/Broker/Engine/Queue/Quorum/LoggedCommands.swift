@@ -25,8 +25,8 @@ struct LoggedCommands {
         return run.numbers.lowerBound <= batch.first && batch.end <= run.numbers.upperBound
     }
 
-    /// Records a batch that was put into the log. If it leaves a gap, the earlier commands are forgotten: the queue
-    /// applies nothing after a gap, and the node sends everything again from there on.
+    /// Records that a batch was appended to the log. If commands are missing before the batch, the node's earlier run
+    /// is replaced. The queue skips a batch after such a gap, and the node then resends from the first missing command.
     mutating func add(_ batch: QuorumBatchHeader) {
         if let run = runs[batch.node], run.isContinued(by: batch) {
             runs[batch.node]?.numbers = run.numbers.lowerBound..<max(run.numbers.upperBound, batch.end)

@@ -9,19 +9,22 @@ extension Node {
     /// `joinQuorumQueues` starts the member later.
     func add(_ queue: QuorumQueue) {
         quorum.add(queue)
-        if !storedGroups.isHeld { join(queue) }
+        let isStillStarting = storedGroups.isHeld
+        if !isStillStarting { join(queue) }
     }
 
     /// Starts the node's members of quorum queues, once per start of the node. Call this only when the journal has been
     /// read and the metadata has caught up. Before that, a member could start for a queue that has since been deleted
     /// and whose log is partly gone.
     func joinQuorumQueues() {
-        guard storedGroups.isHeld else { return }
+        let hasJoinedAlready = !storedGroups.isHeld
+        if hasJoinedAlready { return }
         // Skip the queues of a deleted vhost. They are deleted a few ticks after the vhost, and their logs may be
         // partly gone already.
         for queue in quorum.sorted {
             let host = queue.queue.virtualHost
-            if topology.virtualHosts[host.name] === host { join(queue) }
+            let hostStillExists = topology.virtualHosts[host.name] === host
+            if hostStillExists { join(queue) }
         }
         // The remaining records belong to queues that were deleted.
         storedGroups = StoredGroups()
@@ -50,8 +53,10 @@ extension Node {
         startMember(of: queue, from: stored)
     }
 
-    /// Starts the member that the records describe, or marks it as lost. Does nothing if this node never had a member.
+    /// Starts this node's member of a queue from its `stored` journal records, or marks it as lost if it cannot
+    /// continue from them. Does nothing if this node never had a member.
     private func startMember(of queue: QuorumQueue, from stored: StoredGroup) {
+        // Only a node that was chosen when the queue was declared starts from the group's initial membership.
         let beginning = queue.settings.members.contains(number) ? queue.settings.beginning : .none
         let isFoundingMember = beginning != .none
         guard isFoundingMember || !stored.isEmpty else { return }
@@ -158,7 +163,7 @@ extension Node {
         return rankedNodes.prefix(groupSize).sorted()
     }
 
-    /// How many quorum queues have one of their initial members on each node.
+    /// For each node, the number of quorum queues that were declared with a member on it.
     private func memberCountsByNode() -> [UInt32: Int] {
         var memberCounts: [UInt32: Int] = [:]
         for host in topology.sortedVirtualHosts {
@@ -177,10 +182,10 @@ extension QuorumMember {
     fileprivate func lastIncarnation(of origin: UInt32) -> UInt64 {
         var latestIncarnation = machine.origin(origin)?.incarnation ?? 0
         let group = replica.group
-        for index in group.basePosition.index..<group.lastPosition.index {
-            guard let entry = group.entry(at: index + 1), entry.kind == .command,
-                let header = entry.payload.bytes.withUnsafeBytes({ QuorumBatchHeader($0) }), header.node == origin
-            else { continue }
+        for previousIndex in group.basePosition.index..<group.lastPosition.index {
+            guard let entry = group.entry(at: previousIndex + 1), entry.kind == .command else { continue }
+            let header = entry.payload.bytes.withUnsafeBytes { QuorumBatchHeader($0) }
+            guard let header, header.node == origin else { continue }
             latestIncarnation = max(latestIncarnation, header.incarnation)
         }
         return latestIncarnation

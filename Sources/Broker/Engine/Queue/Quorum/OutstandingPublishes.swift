@@ -1,7 +1,7 @@
 internal import DequeModule
 
-/// The publishes of a node's clients to one quorum queue that are neither confirmed nor refused yet, by the numbers of
-/// their commands.
+/// The publishes that this node has sent to one quorum queue and that are neither confirmed nor refused yet. Each has
+/// two numbers: that of its command to the queue, and its sequence number on its channel.
 struct OutstandingPublishes {
     /// Publishes of one channel whose command numbers and publish numbers are both consecutive.
     struct Run {
@@ -9,11 +9,11 @@ struct OutstandingPublishes {
         let publisher: Origin
         /// The command number of the first publish.
         fileprivate(set) var command: UInt64
-        /// The number of the first publish on its channel.
+        /// The first publish's sequence number on its channel.
         fileprivate(set) var publish: UInt64
         fileprivate(set) var count: UInt64
 
-        /// The number of the last publish on its channel.
+        /// The last publish's sequence number on its channel.
         var last: UInt64 { publish + count - 1 }
 
         /// The `count` publishes of this run that follow its first `offset` ones.

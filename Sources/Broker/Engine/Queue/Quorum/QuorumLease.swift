@@ -8,9 +8,10 @@ internal import WarrenRaft
 /// consumer meanwhile.
 struct QuorumLease {
     private var lastUsed: Instant
-    /// How many `basic.get`s have been counted as use.
+    /// The queue's total number of `basic.get`s when it was last used. A higher total means that it has been used
+    /// again.
     private var countedGets: UInt64
-    /// The log index that must be applied before it is certain that the queue is unused.
+    /// The log index of the probe entry that has not been applied yet; nil if there is none.
     private var awaitedIndex: UInt64?
     /// If the deletion fails, it is tried again from this time on.
     private var retryAt = Instant(nanoseconds: 0)
@@ -44,7 +45,7 @@ struct QuorumLease {
     /// When to append a probe entry to the log, to find out whether the queue is still unused.
     func deadline(_ lifetime: UInt64) -> Instant { max(lastUsed.advanced(milliseconds: lifetime), retryAt) }
 
-    /// Whether a probe entry is in the log and not applied yet. The entry cannot be lost while this member leads.
+    /// Whether a probe entry has been appended to the log but not applied yet.
     var isProbePending: Bool { awaitedIndex != nil }
 
     /// Records an attempt to append a probe entry, and postpones the next attempt. `index` is the log index that must

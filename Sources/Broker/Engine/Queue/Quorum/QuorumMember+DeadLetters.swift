@@ -12,13 +12,13 @@ struct DeadLettering {
     /// If the next dead letter had no target queue or the target was full, when to offer it again, in nanoseconds on
     /// the node's clock.
     fileprivate(set) var retryAt: UInt64?
-    /// The pause before that try, in milliseconds. It doubles while no dead letter arrives.
+    /// The pause before `retryAt`, in milliseconds. It doubles for as long as no dead letter reaches its targets.
     fileprivate var pause: UInt64 = 0
     /// How many dead letters are offered at once. It adapts to how many the target queues accepted last time.
     fileprivate var window = 1
     /// The ids of the queues that have accepted each dead letter, by dead letter number. An entry is removed once the
     /// dead letter has reached all its targets.
-    fileprivate var takenBy: [UInt64: Set<UInt64>] = [:]
+    fileprivate var acceptedBy: [UInt64: Set<UInt64>] = [:]
 }
 
 /// A series of dead letters that are offered to their target queues together, and the answers so far.
@@ -57,8 +57,9 @@ extension QuorumMember {
         // Until the limits are final, it is not known where the dead letters must go.
         guard !isBusyOrPaused, !waitingNumbers.isEmpty, areLimitsFinal else { return }
         deadLettering.isWaiting = true
-        // Do this after the group's flush, because a dead letter may go into the log of this very queue.
-        let handOver = inThisTerm { (member, _: Void) in member.handOverNextDeadLetters() }
+        // Use a task, which runs after the Raft group's current flush, because a dead letter may be routed back into
+        // this queue's own log.
+        let handOver = onlyInThisTerm { (member, _: Void) in member.handOverNextDeadLetters() }
         node.scheduleTask(
             .control { _ in
                 handOver(())
@@ -68,14 +69,16 @@ extension QuorumMember {
 
     /// The numbers of the dead letters that have not reached their target queues yet.
     private var waitingNumbers: Range<UInt64> {
-        let end = machine.deadLettersTaken + UInt64(machine.deadLetters.count) + 1
+        let lastStored = machine.deadLettersTaken + UInt64(machine.deadLetters.count)
+        let end = lastStored + 1
+        // This leader may know of arrivals that the log does not record yet.
         let lastArrived = max(machine.deadLettersTaken, deadLettering.arrived)
         return min(lastArrived + 1, end)..<end
     }
 
     /// Wraps a callback so that it does nothing once the term has changed, because each term starts the handover
     /// afresh.
-    private func inThisTerm<Value>(_ work: @escaping (QuorumMember, Value) -> Void) -> (Value) -> Void {
+    private func onlyInThisTerm<Value>(_ work: @escaping (QuorumMember, Value) -> Void) -> (Value) -> Void {
         let term = replica.group.term
         return { [weak self] value in if let self, replica.group.term == term { work(self, value) } }
     }
@@ -85,7 +88,7 @@ extension QuorumMember {
     private func handOverNextDeadLetters() {
         guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
         guard node.mayDeadLetter else {
-            let resume = inThisTerm { (member, _: Void) in member.resumeHandover() }
+            let resume = onlyInThisTerm { (member, _: Void) in member.resumeHandover() }
             node.whenMayDeadLetter { _ in
                 resume(())
                 // Report this callback as finished. If the handover has to wait again, it registers a new one.
@@ -94,7 +97,8 @@ extension QuorumMember {
             return
         }
         guard !waitingNumbers.isEmpty else { return resumeHandover() }
-        // Use the queue's current limits, because those in the state machine may be out of date.
+        // `keepsDeadLetters` means at-least-once. Read it from the queue's current limits, because those in the state
+        // machine may be out of date.
         if quorum.limits.keepsDeadLetters { offerDeadLetters(from: quorum) } else { commitDeadLetters(from: quorum) }
     }
 
@@ -132,7 +136,7 @@ extension QuorumMember {
         guard !transaction.publishes.isEmpty else { return recordArrival(upTo: lastNumber) }
         // If the commit is incomplete, some dead letters may not have reached their targets, so all of them are
         // published again.
-        let commitEnded = inThisTerm { [lastNumber] (member, isWhole: Bool) in
+        let commitEnded = onlyInThisTerm { [lastNumber] (member, isWhole: Bool) in
             if isWhole { member.recordArrival(upTo: lastNumber) } else { member.resumeHandover() }
         }
         node.scheduleTask(.endTransaction(TransactionEnd(committing: transaction, ended: commitEnded)))
@@ -143,7 +147,7 @@ extension QuorumMember {
     /// Offers the next dead letters to the queues that do not have them yet, and continues when all have answered.
     private func offerDeadLetters(from quorum: QuorumQueue) {
         let offer = DeadLetterOffer(from: waitingNumbers.lowerBound)
-        let countAnswer = inThisTerm { (member, _: Void) in
+        let countAnswer = onlyInThisTerm { (member, _: Void) in
             offer.pendingAnswers -= 1
             if offer.pendingAnswers == 0 { member.offerEnded(offer.numbers, firstRefused: offer.firstRefused) }
         }
@@ -177,7 +181,7 @@ extension QuorumMember {
 
     /// Whether a target queue has accepted a dead letter in an earlier offer.
     private func isAccepted(_ number: UInt64, by target: Queue) -> Bool {
-        guard let acceptingQueueIDs = deadLettering.takenBy[number] else { return false }
+        guard let acceptingQueueIDs = deadLettering.acceptedBy[number] else { return false }
         return acceptingQueueIDs.contains(target.id)
     }
 
@@ -187,17 +191,17 @@ extension QuorumMember {
         _ letter: Publish, number: UInt64, completed: @escaping (_ isAcceptedByAll: Bool) -> Void
     ) {
         var letter = letter
-        let isFirstAttempt = deadLettering.takenBy[number] == nil
+        let isFirstAttempt = deadLettering.acceptedBy[number] == nil
         if isFirstAttempt {
             // A repeated offer must not be counted again, or reach direct reply-to addresses twice.
             node.count(letter)
             node.deliverReplies(of: letter)
-            deadLettering.takenBy[number] = []
+            deadLettering.acceptedBy[number] = []
         }
         letter.queues.removeAll { isAccepted(number, by: $0) }
         let targetCount = letter.queues.count
-        let recordAnswers = inThisTerm { (member, acceptingQueues: [Queue]) in
-            member.deadLettering.takenBy[number]?.formUnion(acceptingQueues.map(\.id))
+        let recordAnswers = onlyInThisTerm { (member, acceptingQueues: [Queue]) in
+            member.deadLettering.acceptedBy[number]?.formUnion(acceptingQueues.map(\.id))
             completed(acceptingQueues.count >= targetCount)
         }
         node.offer(letter, completed: recordAnswers)
@@ -235,7 +239,8 @@ extension QuorumMember {
     /// Records that all dead letters up to `number` have reached their targets, and continues with the next ones.
     private func recordArrival(upTo number: UInt64) {
         deadLettering.arrived = max(deadLettering.arrived, number)
-        deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: it stays a dictionary.
+        // order-free: the result is a dictionary too.
+        deadLettering.acceptedBy = deadLettering.acceptedBy.filter { $0.key > number }
         resumeHandover()
     }
 
@@ -296,8 +301,8 @@ extension Node {
         if groups.isEmpty { completed([]) }
     }
 
-    /// Groups queues by the publish that they get. A publish gets one answer for all its queues. Local queues accept or
-    /// refuse the message together, so they share one publish. Every other queue gets a publish of its own.
+    /// Splits the target queues into groups that are each sent one publish and give one answer. All local queues form
+    /// one group, because they accept or refuse a message together. Every other queue is a group of its own.
     private func publishGroups(of queues: [Queue]) -> [[Queue]] {
         let localQueues = queues.filter(\.isLocal)
         var groups = localQueues.isEmpty ? [] : [localQueues]

@@ -24,20 +24,19 @@ extension QuorumMember {
         }
     }
 
-    /// Adds a member on a node, which catches up before it votes.
+    /// Adds a member on `node`. The member is a learner, without a vote, until it has caught up.
     func addReplica(on node: UInt32) throws(Refusal) {
         guard memberID(on: node) == nil else { throw .isMember }
-        // A member's incarnation tells it apart from earlier members on the same node. Use the next log index for it:
-        // the log only grows, so that number was not used before. If the node has had a higher incarnation, it replies
-        // with the one that it needs.
+        // The new member needs an incarnation number that no earlier member on that node has had. Use the next log
+        // index, because the log only grows. If the node has had a higher incarnation after all, it replies with the
+        // one that it needs.
         try change(.addLearner(MemberID(node: node, incarnation: replica.group.lastPosition.index + 1)))
     }
 
     func removeReplica(on node: UInt32) throws(Refusal) {
         guard let member = memberID(on: node) else { throw .isNotMember }
         let membership = replica.group.membership
-        // If the node has two members, a new one is still replacing one that has lost its data, so wait for that to
-        // finish.
+        // A node has two members while a new one is replacing one that has lost its data. Wait for that to finish.
         let allMembers = membership.voters + membership.learners
         let hasSecondMember = allMembers.contains { $0.node == node && $0 != member }
         if hasSecondMember { throw .isBusy }
@@ -60,7 +59,7 @@ extension QuorumMember {
 
     private func memberID(on node: UInt32) -> MemberID? {
         let membership = replica.group.membership
-        // With two members on one node, the newer one replaces the other, which has lost its data.
+        // While a member that has lost its data is being replaced, its node has two members. Return the newer one.
         return (membership.voters + membership.learners).filter { $0.node == node }.max()
     }
 

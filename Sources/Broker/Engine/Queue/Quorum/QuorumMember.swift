@@ -3,7 +3,8 @@ internal import WarrenRaft
 /// This node's member of a quorum queue's group. It holds the queue's state, and on the leader it sends the effects of
 /// each entry: confirms, answers and deliveries.
 final class QuorumMember: ReplicatedMachine {
-    /// This bit is set in the ids of the queues' Raft groups, and not in that of the metadata group.
+    /// The id of a queue's Raft group is the queue's id with this bit set, which distinguishes it from the metadata
+    /// group.
     private static let groupBit: UInt64 = 1 << 62
     /// The maximum size of the log, as a multiple of the size of the queue's state. A snapshot is due when the log
     /// exceeds it.
@@ -37,23 +38,21 @@ final class QuorumMember: ReplicatedMachine {
     private var endedIncarnationsTerm: UInt64 = 0
     /// The time of the last `tick` command that was proposed. That command drops the messages that have expired by
     /// then.
-    private var tickedUpTo: UInt64 = 0
+    private var lastTickTime: UInt64 = 0
     /// When to propose a `tick` command again after the log has refused one.
     private var tickRetryAt: UInt64 = 0
-    /// Nodes that have come back, and the index that their members must reach to have caught up.
+    /// The nodes that have reconnected. Each one's member counts as caught up once it has replicated the log up to
+    /// `index`.
     private var catchingUp: [(node: UInt32, index: UInt64)] = []
     /// The limits that were last proposed in this term.
     private var proposedLimits: QuorumLimits?
     private var proposedLimitsTerm: UInt64 = 0
-    /// When to check again whether the queue's limits are final, in nanoseconds on the node's clock. Nil if the last
-    /// check found that the limits are final.
-    private var limitAgainAt: UInt64?
+    /// While the limits are not final, the time at which to check them again, in nanoseconds on the node's clock.
+    private var recheckLimitsAt: UInt64?
     /// When to ask nodes again about the outcome of their transactions, in nanoseconds on the node's clock. If
     /// nil, they are asked at the next opportunity.
     var askAgainAt: UInt64?
-    /// The progress in publishing this queue's dead letters.
     var deadLettering = DeadLettering()
-    /// How long the queue has been unused.
     var lease: QuorumLease
     /// The number of log entries that could not be read, because another version wrote them.
     private(set) var unreadableEntryCount = 0
@@ -74,7 +73,7 @@ final class QuorumMember: ReplicatedMachine {
         let state = try stored.state(beginning: beginning)
         var limits = limits
         // Dead-lettering starts only with a log entry that turns it on, so that replaying the log of an earlier version
-        // does not repeat dead letters; see `QuorumLimits.switches`.
+        // does not repeat dead letters; see `QuorumLimits.booleanSettings`.
         limits.deadLetters = false
         machine = QuorumMachine(limits: limits)
         if let (_, bytes) = stored.snapshot {
@@ -121,10 +120,11 @@ final class QuorumMember: ReplicatedMachine {
         let expectedNumber = machine.nextNumber(of: header.node, incarnation: header.incarnation)
         // Ignore a resent batch that is in the log but not applied yet, because its answers are still to come. A batch
         // that has been applied is logged again, because its answers may have been lost.
-        let isApplied = header.end <= (expectedNumber ?? 1)
+        let firstUnappliedNumber = expectedNumber ?? 1
+        let isApplied = header.end <= firstUnappliedNumber
         if !isApplied, logged.contains(header) { return }
-        // Applying a restarted node's first batch would end its old consumers as if their clients had requeued their
-        // messages. A restart must not count towards the delivery limit, so end these consumers first with `nodeDown`.
+        // If the node has restarted, end its old consumers with a `nodeDown` command first. The batch itself would end
+        // them too, but their requeued messages would then count towards the delivery limit.
         let isNewIncarnation = expectedNumber == nil
         if isNewIncarnation, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
         // If the log refuses the batch now, the node sends it again, because it gets no answer.
@@ -159,9 +159,9 @@ final class QuorumMember: ReplicatedMachine {
     ///   final yet. They are marked as suspended, so that the batch drops no message because of them.
     private func proposeLimits(beforeBatch: Bool) {
         guard var wantedLimits = node.quorum.queue(queue)?.limits else { return }
-        limitAgainAt = nil
+        recheckLimitsAt = nil
         if !areLimitsFinal {
-            limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
+            recheckLimitsAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
             let isLogAheadOfMetadata = machine.limits.metadataIndex > metadataIndex
             guard beforeBatch, !isLogAheadOfMetadata else { return }
             // Expired and rejected messages stay in the log until it is known where they go.
@@ -170,9 +170,10 @@ final class QuorumMember: ReplicatedMachine {
         }
         forgetOutdatedProposal()
         let loggedLimits = proposedLimits ?? machine.limits
-        // Entries of an earlier leader that are not applied yet may have other limits.
+        // A new leader has not applied all earlier entries yet, and these may change the limits. Propose the limits to
+        // be sure that the batch is applied under the right ones.
         let mayLogDiffer = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
-        // Leave the metadata index out of the comparison.
+        // Copy the metadata index, so that a difference in it alone does not count as a change.
         wantedLimits.metadataIndex = loggedLimits.metadataIndex
         guard wantedLimits != loggedLimits || mayLogDiffer else { return }
         wantedLimits.metadataIndex = metadataIndex
@@ -181,17 +182,19 @@ final class QuorumMember: ReplicatedMachine {
 
     /// Proposes a `limit` command, and remembers the limits so that they are not proposed again in this term.
     private func appendToLog(_ limits: QuorumLimits) {
-        // Do not stamp this batch with the time. The queue's clock then stands still, so messages that have expired
-        // since the last batch are dropped under the new limits.
+        // Do not stamp this batch with the time. A new time would drop the expired messages before the command is
+        // applied, and so under the old limits.
         var batch = QuorumBatch.ofLeader()
         batch.limit(limits)
-        // If the log refuses them now, they are tried again at the next event.
-        guard (try? replica.propose(batch.finish())) != nil else { return }
+        let isAccepted = (try? replica.propose(batch.finish())) != nil
+        // If the log refuses the command, the next call of `proposeLimits` tries again.
+        guard isAccepted else { return }
         proposedLimitsTerm = replica.group.term
         proposedLimits = limits
     }
 
-    /// Forgets the proposed limits if they may never take effect.
+    /// Forgets the proposed limits if they are from an earlier term, whose entries may have been lost, or if the state
+    /// machine would ignore them.
     private func forgetOutdatedProposal() {
         // The machine ignores limits that come from older metadata than its current limits.
         let isProposalOutdated = (proposedLimits?.metadataIndex ?? 0) < machine.limits.metadataIndex
@@ -261,14 +264,14 @@ final class QuorumMember: ReplicatedMachine {
     /// the message only when a log entry carries the current time.
     private func proposeTickIfHeadHasExpired() {
         guard let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds else { return }
-        let isAlreadyProposed = tickedUpTo >= expiry
+        let isAlreadyProposed = lastTickTime >= expiry
         guard !isAlreadyProposed, tickRetryAt <= node.wallMilliseconds else { return }
         // This pause applies only if the log refuses the command.
         tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
         var batch = QuorumBatch.ofLeader()
         batch.tick()
         if propose(batch.finish()) {
-            tickedUpTo = node.wallMilliseconds
+            lastTickTime = node.wallMilliseconds
             tickRetryAt = 0
         }
     }
@@ -303,9 +306,9 @@ final class QuorumMember: ReplicatedMachine {
         if propose(batch.finish()) { endedIncarnations[origin] = lastIncarnation }
     }
 
-    /// Called when a node is up again. If it goes down once more, its consumers must be ended again, so the earlier
-    /// `nodeDown` is forgotten. The leader also asks about open transactions without a pause, and watches the node's
-    /// member catch up.
+    /// Called when a node has reconnected. Forgets the `nodeDown` that was proposed for it, so that another one is
+    /// proposed if it goes down again. The leader also asks it at once about its open transactions, and starts to watch
+    /// its member catch up.
     func peerUp(_ peer: UInt32) {
         endedIncarnations[peer] = nil
         askAgainAt = nil
@@ -369,7 +372,8 @@ final class QuorumMember: ReplicatedMachine {
         emitEffects()
         deleteIfUnused()
         guard replica.isLeader else { return }
-        // An earlier leader may have put other limits into the log. Leave the metadata index out of the comparison.
+        // An earlier leader may have put other limits into the log. Copy the metadata index before comparing, so that a
+        // difference in it alone does not count.
         var wantedLimits = node.quorum.queue(queue)?.limits
         wantedLimits?.metadataIndex = machine.limits.metadataIndex
         if wantedLimits != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
@@ -378,7 +382,7 @@ final class QuorumMember: ReplicatedMachine {
     /// Called when the group has a new leader, or none. Forgets the work that was under way as leader, because its
     /// entries may have been lost, and tells this node's `QuorumQueue` about the change.
     func leaderChanged() {
-        tickedUpTo = 0
+        lastTickTime = 0
         tickRetryAt = 0
         deadLettering = DeadLettering()
         askAgainAt = nil
@@ -413,35 +417,36 @@ final class QuorumMember: ReplicatedMachine {
     var nextDeadline: UInt64? {
         guard replica.isLeader else { return nil }
         let unusedDeadline = lifetime.map { lease.deadline($0).nanoseconds }
-        let deadlines = [unusedDeadline, askAgainAt, limitAgainAt, deadLettering.retryAt]
+        let deadlines = [unusedDeadline, askAgainAt, recheckLimitsAt, deadLettering.retryAt]
         let earliestDeadline = deadlines.compactMap { $0 }.min()
         // The expiry needs no deadline if a `tick` command that covers it has been proposed already.
-        guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return earliestDeadline }
+        guard let expiry = machine.nextExpiry, lastTickTime < expiry else { return earliestDeadline }
         let tickDeadline = node.nanoseconds(ofWall: max(expiry, tickRetryAt))
         return min(tickDeadline, earliestDeadline ?? .max)
     }
 
     /// Whether a snapshot is due, because the log has outgrown the state or a few messages keep many batches in memory.
-    /// The log may grow less while memory is short.
+    /// The log's limit is lower while memory is short.
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
         let logToStateRatio = node.alarms.isMemoryShort ? 1 : Self.maxLogToStateRatio
-        let allowedBytes = max(spareBytes, logToStateRatio * machine.liveBytes)
+        let allowedBytes = max(allowedOverheadBytes, logToStateRatio * machine.liveBytes)
         guard loggedBytes > allowedBytes || needsRepacking else { return false }
         // A snapshot helps only if entries have been applied since the last one.
         return group.appliedIndex > group.snapshot.position.index
     }
 
-    /// How many bytes the log, or batches that mostly hold removed messages, may occupy before a snapshot is due. An
-    /// idle queue holds on to this memory, so the allowance is small while publishers wait for memory.
-    private var spareBytes: Int {
+    /// How many bytes may be spent on the log, or on removed messages in batches, before a snapshot is due. An idle
+    /// queue never frees this memory, so the allowance is small while memory is short.
+    private var allowedOverheadBytes: Int {
         node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
     }
     /// Whether the batches take much more memory than the messages that are left in them. That can happen because a
     /// batch stays in memory as long as any of its messages does. True only for queues that are small enough to be
     /// repacked in one tick.
     private var needsRepacking: Bool {
-        machine.messageBytes < Limits.rewritingPendingBytes
-            && machine.batches.heldBytes > Self.maxBatchToMessageRatio * machine.messageBytes + spareBytes
+        guard machine.messageBytes < Limits.rewritingPendingBytes else { return false }
+        let allowedBatchBytes = Self.maxBatchToMessageRatio * machine.messageBytes + allowedOverheadBytes
+        return machine.batches.heldBytes > allowedBatchBytes
     }
 
     var entriesKept: UInt64 { Limits.quorumEntriesKept }

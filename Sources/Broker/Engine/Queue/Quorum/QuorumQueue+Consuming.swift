@@ -50,8 +50,8 @@ extension QuorumQueue {
         addRequest(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
     }
 
-    /// The counts that the local member knows, which may be slightly out of date. Without a local member, the counts
-    /// last reported.
+    /// The numbers of ready messages and of consumers according to this node's member, which may lag slightly. A node
+    /// without a member returns the last message count that the leader reported, and counts only its own consumers.
     var counts: (messages: Int, consumers: Int) {
         guard let member else { return (readyCount, queue.consumers.count) }
         return (member.machine.readyCount, member.machine.consumerCount)
@@ -86,10 +86,10 @@ extension QuorumQueue {
             id: node.quorum.newConsumerID(), owner: .channel(channel), consumer: consumer)
         consumer.subscription = subscription.id
         subscriptions[subscription.id] = subscription
-        // This ends the subscription when its channel closes.
+        // Register the subscription, so that it is ended when its channel closes.
         node.quorum.note(subscription.id, of: channel, self)
-        // With automatic acknowledgement this node acks each delivery once it has gone to the client, so a fixed
-        // prefetch bounds the deliveries that are under way.
+        // A consumer with automatic acknowledgement has no prefetch limit of its own. This node acks its deliveries as
+        // it passes them on, so a fixed prefetch limits how many the leader sends ahead.
         let prefetch = consumer.isAutomaticAck ? Limits.quorumAutomaticAckWindow : consumer.prefetch
         addRequest(QuorumRequest(kind: .attach(subscription), origin: origin)) {
             $0.attach(
@@ -107,9 +107,9 @@ extension QuorumQueue {
         case .control: break
         case .node, .check: return .empty
         }
-        let id = getters[origin] ?? node.quorum.newConsumerID()
-        if getters[origin] == nil {
-            getters[origin] = id
+        let id = pseudoConsumerIDs[origin] ?? node.quorum.newConsumerID()
+        if pseudoConsumerIDs[origin] == nil {
+            pseudoConsumerIDs[origin] = id
             subscriptions[id] = QuorumSubscription(id: id, owner: origin, consumer: nil)
             if case .channel(let channel) = origin { node.quorum.note(id, of: channel, self) }
         }
@@ -175,7 +175,7 @@ extension QuorumQueue {
         guard let consumer = subscription.consumer else { return }
         subscription.isAttached = true
         if subscription.isBehind { resume(subscription) }
-        // If the node itself has subscribed the consumer again, no client waits for an answer.
+        // The origin is `.node` when `reattach` has subscribed the consumer again. No client waits for an answer then.
         if case .node = origin { return resume(consumer) }
         node.answer(origin, .consuming(consumer, queue))
     }
@@ -195,14 +195,15 @@ extension QuorumQueue {
     /// Tells `origin` that its `basic.get` found the queue empty. The pseudo-consumer of a control plane request ends
     /// with this answer.
     private func answerEmptyGet(of subscription: QuorumSubscription, for origin: Origin) {
-        // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
+        // Do not set `isAttached`, because the leader creates the pseudo-consumer only with its first delivery.
         readyCount = 0
         requeueEarlyDeliveries(subscription)
         if case .control = origin { end(subscription.id) }
         node.answer(origin, .empty)
     }
 
-    /// Records which `basic.get` a delivery is for, and answers that request at once if the delivery has arrived.
+    /// Called when the leader has answered a `basic.get` with the `sequence` of its delivery. Keeps the request until
+    /// that delivery arrives, or answers it at once if the delivery came first.
     private func expectDelivery(
         _ sequence: UInt64, of subscription: QuorumSubscription, for origin: Origin, isAutomaticAck: Bool
     ) {
@@ -219,7 +220,8 @@ extension QuorumQueue {
     private func forget(_ subscription: QuorumSubscription) {
         subscriptions[subscription.id] = nil
         node.quorum.forget(subscription.id, of: subscription.owner)
-        if subscription.consumer == nil { getters[subscription.owner] = nil }
+        let isForGets = subscription.consumer == nil
+        if isForGets { pseudoConsumerIDs[subscription.owner] = nil }
     }
 
     /// Subscribes a consumer again under a new id, after the leader has considered this node down, requeued the
@@ -228,7 +230,7 @@ extension QuorumQueue {
     ///
     /// - Parameter origin: Who gets the answer to the new subscription. By default no client waits for it.
     func reattach(_ subscription: QuorumSubscription, origin: Origin = .node) {
-        // If a client still waits for the first subscription, the new one answers it.
+        // If a client's `basic.consume` has not been answered yet, the new subscription answers it.
         let origin = removeAttachRequest(for: subscription) ?? origin
         forget(subscription)
         addCommand { $0.end(subscription.id, delivered: subscription.delivered) }
@@ -236,11 +238,12 @@ extension QuorumQueue {
         for (_, pendingGet) in subscription.pendingGets.sorted(by: { $0.key < $1.key }) {
             node.answer(pendingGet.origin, .empty)
         }
-        guard let consumer = subscription.consumer, consumer.subscription == subscription.id, !consumer.isCancelled,
-            case .channel(let channel) = subscription.owner, openChannel(channel) != nil
+        guard let consumer = subscription.consumer, consumer.subscription == subscription.id, !consumer.isCancelled
         else { return }
+        guard case .channel(let channel) = subscription.owner, openChannel(channel) != nil else { return }
         let isStarted = subscription.isStarted
         attach(consumer, of: channel, origin)
+        // `consumer.subscription` now names the new subscription.
         subscriptions[consumer.subscription]?.isStarted = isStarted
     }
 
@@ -268,6 +271,7 @@ extension QuorumQueue {
             return
         }
         guard let consumer = subscription.consumer else {
+            // A subscription without a consumer is for `basic.get`.
             subscription.received = sequence
             return answerGet(subscription, sequence, count, message)
         }
@@ -293,16 +297,14 @@ extension QuorumQueue {
         }
     }
 
-    /// Called when the leader reports that it is holding back deliveries. Asks for them at once if the subscription can
-    /// take them. Otherwise `isFull` stays set, so that they are requested when the consumer has room again.
+    /// Called when the leader reports that it has more deliveries than it has sent. Asks for them at once if the
+    /// subscription can take them. Otherwise marks it as full, so that it asks when the consumer has room again.
     func leaderHoldsMore(for subscription: QuorumSubscription) {
-        subscription.isFull = true
         let isForGets = subscription.consumer == nil
         let isWaitingForDeliveries = subscription.isStarted && subscription.pending.isEmpty
-        if isForGets || isWaitingForDeliveries {
-            subscription.isFull = false
-            resume(subscription)
-        }
+        let canTakeMore = isForGets || isWaitingForDeliveries
+        subscription.isFull = !canTakeMore
+        if canTakeMore { resume(subscription) }
     }
 
     /// Hands a delivery to the `basic.get` that waits for it, or requeues it if there is none.
@@ -310,7 +312,7 @@ extension QuorumQueue {
         _ subscription: QuorumSubscription, _ sequence: UInt64, _ deliveryCount: UInt32,
         _ message: UnsafeRawBufferPointer
     ) {
-        if subscription.pendingGets[sequence] == nil, isGetting(subscription) {
+        if subscription.pendingGets[sequence] == nil, hasUnansweredGet(subscription) {
             // A new leader may send the old leader's delivery before the answer that says which request it is for.
             subscription.earlyDeliveries[sequence] = QuorumSubscription.Pending(
                 sequence: sequence, count: deliveryCount, message: Array(message))
@@ -329,13 +331,13 @@ extension QuorumQueue {
     }
 
     /// Whether a `basic.get` of this subscription is still waiting for the leader's answer.
-    private func isGetting(_ subscription: QuorumSubscription) -> Bool {
+    private func hasUnansweredGet(_ subscription: QuorumSubscription) -> Bool {
         requests.contains { if case .get(let other, _) = $0.request.kind { other === subscription } else { false } }
     }
 
     /// Requeues the `basic.get` deliveries that arrived ahead of their answer, once no request is waiting for them.
     private func requeueEarlyDeliveries(_ subscription: QuorumSubscription) {
-        guard !subscription.earlyDeliveries.isEmpty, !isGetting(subscription) else { return }
+        guard !subscription.earlyDeliveries.isEmpty, !hasUnansweredGet(subscription) else { return }
         let sequences = subscription.earlyDeliveries.keys.sorted()
         subscription.earlyDeliveries = [:]
         for sequence in sequences { settle(subscription.id, sequence, .requeue) }
@@ -360,7 +362,8 @@ extension QuorumQueue {
     ) {
         // A first delivery to a consumer has no `x-delivery-count` header, as in RabbitMQ. A malformed message stays
         // unacknowledged in the queue.
-        guard let entry = makeEntry(sequence, count == 0 ? nil : count, message, id) else { return }
+        let headerCount = count == 0 ? nil : count
+        guard let entry = makeEntry(sequence, headerCount, message, id) else { return }
         consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
         consumer.wasServed = true
         if consumer.isAutomaticAck { settle(id, sequence, .ack) }

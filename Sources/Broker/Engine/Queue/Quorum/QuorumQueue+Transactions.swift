@@ -1,6 +1,7 @@
 /// The commands that transactions send to a quorum queue.
 extension QuorumQueue {
-    /// Adds one command. `CommitWaiter.partEnded` tells the waiter when it has been applied.
+    /// Lets `write` add a transaction's command to the open batch. Calls `partEnded` on `waiter` once the leader has
+    /// applied that command.
     func enqueue(for waiter: any CommitWaiter, _ write: (inout QuorumBatch) -> Void) {
         flushSettlements()
         commits.append((command(write), waiter))

@@ -34,16 +34,15 @@ final class QuorumQueue {
     private var sentBatches = Deque<Sent>()
     private(set) var sentBytes = 0
     /// The number of the last command that the leader has reported as applied.
-    private var confirmed: UInt64 = 0
+    private var confirmedUpTo: UInt64 = 0
     /// When to resend the unconfirmed commands and ask again for missing deliveries.
     private var retryAt: Instant?
     private var target = QuorumTarget()
-    /// Whether the queue is on the node's list for the next `flush`.
-    private var isBusy = false
+    private var isFlushScheduled = false
     /// When the next timer for this queue fires.
     private var timerDeadline: Instant?
     /// Settlements that are held back, so that the following ones can be merged into the same command.
-    private var settling: (consumer: UInt64, how: QuorumSettlement, sequences: ClosedRange<UInt64>)?
+    private var heldSettlements: (consumer: UInt64, how: QuorumSettlement, sequences: ClosedRange<UInt64>)?
 
     // Publishes, commits and requests that wait for the leader.
     private var publishes = OutstandingPublishes()
@@ -51,8 +50,8 @@ final class QuorumQueue {
     /// Sorted by command number.
     var requests = Deque<(number: UInt64, request: QuorumRequest)>()
     var subscriptions: [UInt64: QuorumSubscription] = [:]
-    /// The pseudo-consumers that hold the `basic.get` deliveries of a channel, or of one request of the control plane.
-    var getters: [Origin: UInt64] = [:]
+    /// For each channel or control plane request, the id of the pseudo-consumer that holds its `basic.get` deliveries.
+    var pseudoConsumerIDs: [Origin: UInt64] = [:]
     /// The number of ready messages, as last reported by the leader.
     var readyCount = 0
     private(set) var isDeleted = false
@@ -81,7 +80,7 @@ final class QuorumQueue {
             // command, because that may be a publish whose refusal has not reached this node yet.
             batch = QuorumBatch(
                 node: node.number, incarnation: node.incarnation, first: nextCommand,
-                floor: min(requests.first?.number ?? .max, confirmed + 1))
+                floor: min(requests.first?.number ?? .max, confirmedUpTo + 1))
             noteBusy()
         }
         // swift-format-ignore: NeverForceUnwrap
@@ -93,8 +92,8 @@ final class QuorumQueue {
 
     /// Asks the node to call `flush` at the end of this tick.
     func noteBusy() {
-        guard !isBusy else { return }
-        isBusy = true
+        guard !isFlushScheduled else { return }
+        isFlushScheduled = true
         node.quorum.noteBusy(self)
     }
 
@@ -115,11 +114,11 @@ final class QuorumQueue {
 
     /// Sends the commands of this tick to the leader, and repeats older ones that are due.
     func flush() {
-        isBusy = false
+        isFlushScheduled = false
         guard !isDeleted else {
             // The queue takes no commands any more.
             batch = nil
-            settling = nil
+            heldSettlements = nil
             return
         }
         flushSettlements()
@@ -137,9 +136,9 @@ final class QuorumQueue {
         sentBytes += bytes.count
         node.quorum.backlogChanged(by: bytes.count)
         if target.node == nil { target.choose(member?.leader, or: candidates) }
-        // A node that is not known to lead is sent only the first batch.
+        // Until the target is known to be the leader, send it only the oldest batch.
         let mayTransmit = target.isKnown || sentBatches.count == 1
-        // If older batches are due, `flush` sends all of them soon, in order.
+        // If a retry is due, leave this batch to `flush`, which resends all batches in order.
         if let node = target.node, !isRetryDue, mayTransmit { transmit(bytes, to: node) }
         if retryAt == nil { retryLater() }
     }
@@ -158,7 +157,8 @@ final class QuorumQueue {
         setRetryTimer()
     }
 
-    /// How long to wait for the leader's answer, in milliseconds.
+    /// How long to wait for the leader's answer, in milliseconds. The wait grows with the size of the unconfirmed
+    /// commands, because large ones take longer to reach the members' disks.
     private var answerTimeoutMilliseconds: UInt64 {
         Limits.quorumRetryMilliseconds + UInt64(sentBytes / Limits.quorumRetryBytes)
     }
@@ -204,7 +204,7 @@ final class QuorumQueue {
         target.askAgain(member?.leader, or: candidates)
         retryLater()
         guard let node = target.node else { return }
-        // A node that is not known to lead is sent only the first batch.
+        // Until the target is known to be the leader, send it only the oldest batch.
         let batchesToResend = target.isKnown ? sentBatches[...] : sentBatches.prefix(1)
         for batch in batchesToResend { transmit(batch.bytes, to: node) }
         guard hasConsumerBehind else { return }
@@ -240,7 +240,8 @@ final class QuorumQueue {
 
     /// Called when this node's member has learned of another leader, or has lost its leader.
     func leaderChanged() {
-        // Do this even if commands already go to this leader, because it has not been asked for missing deliveries.
+        // Adopt the leader even if commands already go to its node, so that it is asked for any deliveries that were
+        // lost in the change.
         adoptLeader(member?.leader)
     }
 
@@ -276,8 +277,8 @@ final class QuorumQueue {
     /// Called when a node can no longer be reached. If commands were going to that node, another one will be chosen.
     func peerDown(_ peer: UInt32) {
         if target.node == peer { target.setLeader(nil) }
-        // Without a local member, no event announces the next leader, and the lost node may have been the leader
-        // without this node knowing.
+        // A node without a member of the queue is not told about elections, and the lost peer may have been the leader.
+        // Resend everything to find the current leader.
         if member == nil { resendEverything() }
     }
 
@@ -343,8 +344,8 @@ final class QuorumQueue {
     /// Called when the leader has applied all commands up to `number`. Confirms the publishes and completes the commits
     /// among them. Ignores a number that is confirmed already, or that no command has had yet.
     private func confirm(upTo number: UInt64) {
-        guard number > confirmed, number < nextCommand else { return }
-        confirmed = number
+        guard number > confirmedUpTo, number < nextCommand else { return }
+        confirmedUpTo = number
         restartRetryTimer()
         discardAppliedBatches()
         while let run = publishes.popFirst(through: number) { answerPublisher(of: run, isRefused: false) }
@@ -369,7 +370,7 @@ final class QuorumQueue {
     /// may be lost and the batch must then be sent again.
     func discardAppliedBatches() {
         let firstOpenRequest = requests.first?.number ?? .max
-        while let batch = sentBatches.first, batch.last <= confirmed, batch.last < firstOpenRequest {
+        while let batch = sentBatches.first, batch.last <= confirmedUpTo, batch.last < firstOpenRequest {
             sentBatches.removeFirst()
             sentBytes -= batch.bytes.count
             node.quorum.backlogChanged(by: -batch.bytes.count)
@@ -378,7 +379,7 @@ final class QuorumQueue {
 
     /// Nacks one publish and removes it from `publishes`, so that the next cumulative confirm does not cover it.
     private func refuse(_ number: UInt64) {
-        guard number > confirmed else { return }
+        guard number > confirmedUpTo else { return }
         if let publish = publishes.remove(number) { answerPublisher(of: publish, isRefused: true) }
     }
 
@@ -426,14 +427,15 @@ final class QuorumQueue {
     /// queue has refused it.
     func answerWhenPublished(_ request: UInt64) {
         // The request has only this one publish, which is the most recent command.
-        publishes.add(1, of: .control(request), command: nextCommand - 1)
+        let onlyPublishNumber: UInt64 = 1
+        publishes.add(onlyPublishNumber, of: .control(request), command: nextCommand - 1)
     }
 
     /// Makes a commit wait until all commands so far have been applied. Returns false if there is nothing to wait for.
     func commit(_ end: TransactionEnd) -> Bool {
         flushSettlements()
         let lastCommand = nextCommand - 1
-        guard !isDeleted, lastCommand > confirmed else { return false }
+        guard !isDeleted, lastCommand > confirmedUpTo else { return false }
         commits.append((lastCommand, end))
         return true
     }
@@ -456,22 +458,23 @@ final class QuorumQueue {
     @discardableResult
     func settle(_ consumer: UInt64, _ sequence: UInt64, _ how: QuorumSettlement) -> Bool {
         guard !isDeleted, subscriptions[consumer] != nil else { return false }
-        if let run = settling, run.consumer == consumer, run.how == how,
+        // Extend the held range if this settlement directly follows it.
+        if let run = heldSettlements, run.consumer == consumer, run.how == how,
             run.sequences.upperBound &+ 1 == sequence
         {
-            settling?.sequences = run.sequences.lowerBound...sequence
+            heldSettlements?.sequences = run.sequences.lowerBound...sequence
             return true
         }
         flushSettlements()
-        settling = (consumer, how, sequence...sequence)
+        heldSettlements = (consumer, how, sequence...sequence)
         noteBusy()
         return true
     }
 
     /// Turns the settlements that were held back for merging into a command.
     func flushSettlements() {
-        guard let run = settling else { return }
-        settling = nil
+        guard let run = heldSettlements else { return }
+        heldSettlements = nil
         _ = command { $0.settle(run.consumer, run.how, run.sequences) }
     }
 
@@ -485,13 +488,13 @@ final class QuorumQueue {
         sentBatches.removeAll()
         sentBytes = 0
         batch = nil
-        settling = nil
+        heldSettlements = nil
         retryAt = nil
         // Cleared first: a client that is notified below may end its channel, which must not send anything to this
         // queue.
         subscriptions = [:]
-        getters = [:]
-        // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
+        pseudoConsumerIDs = [:]
+        // The waiting publishes count as confirmedUpTo, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
         while let (_, request) = requests.popFirst() { answerAfterDeletion(request) }

@@ -1,7 +1,8 @@
-/// The quorum queues of a node: a `QuorumQueue` for each queue, and the members on this node.
+/// The quorum queues as one node sees them: a `QuorumQueue` for each queue, and a `QuorumMember` for each queue whose
+/// Raft group includes this node.
 final class QuorumQueues {
     private var queues: [UInt64: QuorumQueue] = [:]
-    /// The members on this node, by queue id. Adding or removing one counts as `activity`.
+    /// This node's Raft group members, by queue id. Adding or removing one increases `activity`.
     private var members: [UInt64: QuorumMember] = [:] { didSet { activity &+= 1 } }
     /// The queues that have commands to send at the next `flush`, in the order in which they became busy.
     private var busy: [QuorumQueue] = []
@@ -19,9 +20,9 @@ final class QuorumQueues {
     func queue(_ id: UInt64) -> QuorumQueue? { queues[id] }
     func member(_ id: UInt64) -> QuorumMember? { members[id] }
 
-    /// All queues, by their ids.
+    /// All queues, sorted by id.
     var sorted: [QuorumQueue] { queues.values.sorted { $0.queue.id < $1.queue.id } }
-    /// All members, by the ids of their queues.
+    /// This node's Raft group members, sorted by the ids of their queues.
     var sortedMembers: [QuorumMember] { members.values.sorted { $0.queue < $1.queue } }
 
     /// Whether the combined backlog of all queues is so large that each queue is limited to a smaller backlog.
@@ -62,7 +63,7 @@ final class QuorumQueues {
     /// Schedules a queue to send its commands at the next `flush`.
     func noteBusy(_ queue: QuorumQueue) { busy.append(queue) }
 
-    /// Sends the commands that have been collected.
+    /// Lets each queue that was passed to `noteBusy` send its commands to its leader.
     func flush() {
         guard !busy.isEmpty else { return }
         let busyQueues = busy

@@ -46,7 +46,7 @@ struct QuorumReply {
         bytes.appendNumber(number)
     }
 
-    /// Names the leader; nil if none is known. A new leader names itself.
+    /// Tells the receiving node which node leads the queue; nil if no leader is known. A new leader names itself.
     mutating func redirect(to leader: UInt32?) {
         bytes.append(Kind.redirect.rawValue)
         bytes.appendNumber(leader ?? 0)
@@ -93,7 +93,7 @@ struct QuorumReplyReader {
 
     let incarnation: UInt64
     private var reader: ByteReader
-    /// An item was malformed: the rest is not read.
+    /// Whether an item was malformed, in which case `next` reads no further.
     private(set) var isMalformed = false
 
     /// Nil if the bytes are too short.

@@ -5,12 +5,13 @@ internal import WarrenRaft
 struct QuorumSettings {
     /// The nodes of the queue's initial members, in ascending order.
     var members: [UInt32]
-    /// The membership that the group begins with.
+    /// The initial membership of the queue's Raft group, in which all of `members` are voters.
     var beginning: Membership
     /// The limits in the declaration.
     let limits: QuorumLimits
-    /// The limits that the log begins with. Earlier versions treated a negative delivery limit as 0, and replaying
-    /// their logs must still produce the same queue. The leader then puts the right limits into the log.
+    /// The limits with which the queue starts to apply its Raft log. They equal `limits`, except that a negative
+    /// delivery limit counts as 0. Earlier versions read it that way, and their logs must still replay to the same
+    /// state. The leader then corrects the limits through the log.
     let firstLimits: QuorumLimits
 
     static let type = "quorum"
@@ -74,7 +75,8 @@ extension QuorumLimits {
     /// limits and TTLs have already been merged into `limits`.
     init(_ definition: QueueDefinition, _ limits: QueueLimits, policy: Policy?, deadLetters: DeadLetterTarget?) {
         // A negative number means no limit (RabbitMQ 4, "Quorum Queues": poison message handling).
-        let declaredLimit = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }
+        let declaredNumber = definition.arguments[QuorumSettings.deliveryLimit]?.integer
+        let declaredLimit = declaredNumber.flatMap { $0 < 0 ? nil : $0 }
         // If it is uncertain which policy applies (`Policy.doubt`), the declared limit is ignored, so that the queue
         // does not drop messages because of its arguments alone.
         let argumentLimit = policy?.doubt == nil ? declaredLimit : nil

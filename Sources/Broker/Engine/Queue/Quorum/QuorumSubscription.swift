@@ -3,10 +3,9 @@ internal import WarrenJournal
 
 /// The deliveries of a quorum queue to one consumer of this node, or to the `basic.get`s of one channel.
 final class QuorumSubscription {
-    /// A delivery that its channel has no room for yet.
+    /// A delivery from the leader that has not been passed on to the client yet.
     struct Pending {
         let sequence: UInt64
-        /// The message's delivery count.
         let count: UInt32
         let message: [UInt8]
     }
@@ -21,19 +20,19 @@ final class QuorumSubscription {
     var received: UInt64 = 0
     var pending = Deque<Pending>()
     var pendingBytes = 0
-    /// The queue has confirmed that it knows the consumer.
+    /// Whether the queue has confirmed that it knows the consumer.
     var isAttached = false
-    /// The consumer has started on its channel, so it may get deliveries.
+    /// Whether the consumer has started on its channel, so that it may get deliveries.
     var isStarted = false
-    /// Deliveries may be missing, and the leader has been asked for them.
+    /// Whether deliveries may have been missed, so that the leader has to send them again.
     var isBehind = false
     /// Whether to ask the leader for missing deliveries. The request waits until the consumer is attached, because the
     /// leader may not know the consumer before then.
     var mustResume: Bool { isBehind && isAttached }
-    /// More deliveries arrived than can be buffered here. The rest are requested when there is room.
+    /// Whether more deliveries arrived than `pending` can hold. The rest are requested when there is room.
     var isFull = false
-    /// For `basic.get`, by sequence: the request that gets the delivery, how many ready messages are left, and whether
-    /// it is acknowledged automatically.
+    /// The `basic.get` requests that wait for their messages, by delivery sequence. `ready` is the number of ready
+    /// messages left in the queue.
     var pendingGets: [UInt64: (origin: Origin, ready: Int, isAutomaticAck: Bool)] = [:]
 
     /// For `basic.get`: deliveries that came before the answer that says which request they are for.

@@ -2,7 +2,7 @@
 /// other.
 struct QuorumTarget {
     private(set) var node: UInt32?
-    /// Whether the node is known to lead. Until that is known, it is sent only the first batch.
+    /// Whether `node` is known to be the leader. Until then, it is sent only the first batch of commands.
     private(set) var isKnown = false
     /// Whether commands have been resent since the node last answered. If so, the next retry chooses a node afresh.
     private var isAnswerDue = false
@@ -12,7 +12,7 @@ struct QuorumTarget {
     /// Targets the leader if it is known, and otherwise the next candidate in turn.
     ///
     /// - Parameters:
-    ///   - leader: The leader according to this node's member of the queue; nil if it knows none.
+    ///   - leader: The quorum queue's leader according to this node's Raft member; nil if none is known.
     ///   - candidates: The reachable nodes, starting with those that probably know the leader.
     mutating func choose(_ leader: UInt32?, or candidates: () -> [UInt32]) {
         isAnswerDue = false
@@ -33,7 +33,6 @@ struct QuorumTarget {
         isAnswerDue = true
     }
 
-    /// Sets the leader; nil if none is known.
     mutating func setLeader(_ leader: UInt32?) {
         node = leader
         isKnown = leader != nil

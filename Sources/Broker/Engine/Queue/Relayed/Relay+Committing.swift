@@ -1,6 +1,6 @@
 internal import WarrenAMQP
 
-/// The transactions of a relay's channels on the home node.
+/// Settles deliveries and commits transactions on the home node, on behalf of a relay's channels.
 extension Relay {
     /// Records a publish or a settlement on a channel. If the channel is transactional, it now needs a commit.
     func noteUse(of channel: RelayChannel) {
@@ -13,6 +13,7 @@ extension Relay {
     /// forgotten the delivery or did not make it.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
+        // A relay's delivery keeps the home's delivery tag in `entry.sequence`.
         let cameThroughChannel = entry.relay == number && delivery.tag > channel.lastEarlierTag
         guard cameThroughChannel, !channel.isClosing else { return false }
         switch settlement {
@@ -30,13 +31,13 @@ extension Relay {
         mayBeUncommitted = false
         let sortedChannels = channels.values.sorted { $0.number < $1.number }
         for channel in sortedChannels where channel.isUncommitted && !channel.isClosing {
-            if isCommitting(channel) { mayBeUncommitted = true } else { commit(channel, for: nil) }
+            if isClientCommitting(on: channel) { mayBeUncommitted = true } else { commit(channel, for: nil) }
         }
     }
 
     /// Whether the client's own commit is under way. That commit includes this relay channel once its other steps are
     /// done. A channel is kept open (`isKept`) only for such a commit.
-    private func isCommitting(_ channel: RelayChannel) -> Bool {
+    private func isClientCommitting(on channel: RelayChannel) -> Bool {
         if channel.isKept { return true }
         guard let client = channel.client.flatMap(node.channel), case .ending? = client.waiting else { return false }
         return true

@@ -23,9 +23,9 @@ extension Relay {
             try receiveHeader(frame.payload, on: channel)
         case .body:
             guard let channel = channels[frame.channel], channel.content != nil else { return }
-            guard channel.content?.assembly.header != nil,
-                channel.content?.assembly.append(frame.payload, in: node) == true
-            else { throw .malformed }
+            guard channel.content?.assembly.header != nil else { throw .malformed }
+            let fitsBodySize = channel.content?.assembly.append(frame.payload, in: node) == true
+            guard fitsBodySize else { throw .malformed }
             finishIfWhole(channel)
         }
     }
@@ -110,7 +110,8 @@ extension Relay {
     private func cancelConfirmed(_ tag: String, on channel: RelayChannel) {
         channel.consumers[tag] = nil
         channel.leaving[tag] = nil
-        if channel.question?.cancelled.exact == tag.exact { answer(channel, .done) }
+        let isAskedByClient = channel.question?.cancelled.exact == tag.exact
+        if isAskedByClient { answer(channel, .done) }
     }
 
     /// Handles `basic.consume-ok`, for a new consumer or for one that has moved to this home.
@@ -130,9 +131,9 @@ extension Relay {
         else { return }
         let movesToNextLeader = consumer.queue.keeps(consumer)
         if movesToNextLeader {
-            // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
-            // leader. If this same home has become the leader again, the metadata may have changed already, so schedule
-            // the move here too.
+            // The mirrored queue has a new leader. Normally the consumer moves when that change reaches this node's
+            // metadata. But if the same home has become the leader again, the change may have arrived already, so
+            // schedule the move here too.
             relays.attachLater(to: consumer.queue, after: homeIndex)
         } else {
             client.queueDeleted(under: consumer)
@@ -185,8 +186,8 @@ extension Relay {
     private func receiveConfirm(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
         // A channel without a client carries a single publish of the node itself.
         guard channel.client != nil else { return answer(channel, isRefused ? .failed(.queueIsFull) : .done) }
-        let numbers = channel.confirmed(tag, multiple: multiple)
-        let watchedQueueIDs = channel.watchedQueues(of: numbers)
+        let numbers = channel.removeUnconfirmed(tag, multiple: multiple)
+        let watchedQueueIDs = channel.removeWatchedQueues(of: numbers)
         guard !numbers.isEmpty, let client = channel.client.flatMap(node.channel), client.phase == .open else {
             return
         }

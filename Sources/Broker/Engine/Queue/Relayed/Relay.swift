@@ -25,7 +25,7 @@ final class Relay {
     private let owner: ConnectionID?
     unowned(unsafe) let relays: Relays
     var node: Node { relays.node }
-    /// Set if the relay carries this node's own transactions: the outbox that sends them.
+    /// The outbox that uses this relay to send this node's own transactions; nil for any other relay.
     weak var transactions: TransactionOutbox?
     private var window = RelayWindow()
     var outbox = RelayOutbox()
@@ -33,7 +33,7 @@ final class Relay {
     private var inbox: [UInt8] = []
     /// Whether parsing is paused at a frame in `inbox` that ends a consumer. The client must receive the consumer's
     /// last deliveries first.
-    private var isHeldUp = false
+    private var isParsingPaused = false
     /// Answers from the home that are held until this node has applied the metadata up to `deferredIndex`. Only relays
     /// for a `TransactionOutbox` do this: if a mirrored queue has a new leader, this node must learn that before it
     /// treats the home's answer as a success.
@@ -41,7 +41,6 @@ final class Relay {
     private var deferredIndex: UInt64 = 0
     /// The metadata index that the home had applied when it sent the latest bytes.
     private(set) var homeIndex: UInt64 = 0
-    /// The relay's channels, by channel number.
     private(set) var channels: [UInt16: RelayChannel] = [:]
     private var byClient: [ChannelReference: RelayChannel] = [:]
     private var noticeChannel: RelayChannel?
@@ -93,7 +92,6 @@ final class Relay {
         return channel
     }
 
-    /// The relay's channel for a client's channel, if there is one.
     func existingChannel(for reference: ChannelReference) -> RelayChannel? { byClient[reference] }
 
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
@@ -107,8 +105,8 @@ final class Relay {
         return channel
     }
 
-    /// Opens a channel on the home, with the preferred number or else the next free one. The other parameters become
-    /// `RelayChannel.client` and `RelayChannel.lastEarlierTag`.
+    /// Opens a channel on the home, with the preferred number or else the next free one. `reference` is the client's
+    /// channel, if there is one, and `lastEarlierTag` is the last delivery tag that it has used so far.
     private func open(
         preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64
     ) -> RelayChannel {
@@ -154,8 +152,8 @@ final class Relay {
         guard !droppedDeliveries.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
         for delivery in droppedDeliveries { node.store.release(delivery.entry.record) }
-        // No window was granted to the home while these deliveries waited. The home needs one to finish sending, even
-        // if the client is gone.
+        // The home was not allowed to send more while these deliveries waited. Allow it now, even if the client is
+        // gone, so that the home can finish sending.
         if !isOver, deliveries.isEmpty { resume() }
     }
 
@@ -184,7 +182,9 @@ final class Relay {
     /// Makes the home apply the metadata that describes this queue before it reads the frames that follow. A queue's id
     /// is the metadata index of its declaration. Direct reply-to queues are not in the metadata.
     func requireMetadata(for queue: Queue) {
-        if !queue.isForReplies { requireMetadata(upTo: queue.mirroring?.index ?? queue.id) }
+        guard !queue.isForReplies else { return }
+        let declarationIndex = queue.id
+        requireMetadata(upTo: queue.mirroring?.index ?? declarationIndex)
     }
     func requireMetadata(upTo index: UInt64) { neededIndex = max(neededIndex, index) }
 
@@ -279,7 +279,7 @@ final class Relay {
         switch frame.kind {
         case .relayBytes: try receiveRelayBytes(frame.payload)
         case .relayWindow:
-            guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
+            guard let count = frame.payload.firstNumber, window.acceptGrant(Int(clamping: count)) else {
                 throw .malformed
             }
             noteSending()
@@ -295,7 +295,7 @@ final class Relay {
         var reader = ByteReader(payload)
         guard let index = reader.uint64() else { throw .malformed }
         let bytes = reader.rest
-        guard window.received(bytes.count) else { throw .malformed }
+        guard window.acceptReceived(bytes.count) else { throw .malformed }
         homeIndex = max(homeIndex, index)
         // Only a relay that carries this node's own transactions waits for metadata; see `deferredBytes`.
         let mustDefer = transactions != nil && !canReadAnswers(sentAt: index)
@@ -318,6 +318,9 @@ final class Relay {
         deferredBytes = []
         receiveDeferred(bytes)
     }
+
+    /// Parses the frames that were left in `inbox` when parsing paused.
+    private func resumeParsing() { receiveDeferred([]) }
 
     /// Parses the rest of `inbox`, then `bytes`. A malformed frame resets the link to the queue's home node.
     private func receiveDeferred(_ bytes: [UInt8]) {
@@ -356,9 +359,9 @@ final class Relay {
     }
 
     /// Handles the complete frames in `bytes`, and returns the number of bytes consumed. Stops early, and sets
-    /// `isHeldUp`, at a frame that ends a consumer while deliveries still wait for the client.
+    /// `isParsingPaused`, at a frame that ends a consumer while deliveries still wait for the client.
     private func receiveFrames(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> Int {
-        isHeldUp = false
+        isParsingPaused = false
         var consumedBytes = 0
         while consumedBytes < bytes.count, !isOver {
             guard let frame = try parseFrame(UnsafeRawBufferPointer(rebasing: bytes[consumedBytes...])) else { break }
@@ -367,7 +370,7 @@ final class Relay {
             if frame.endsConsumer {
                 let areDeliveriesLeft = deliver()
                 if areDeliveriesLeft {
-                    isHeldUp = true
+                    isParsingPaused = true
                     break
                 }
             }
@@ -389,7 +392,7 @@ final class Relay {
 
     /// Lets the home send more bytes, if enough have been consumed since the last grant.
     private func grantWindow() {
-        guard let count = window.grant() else { return }
+        guard let count = window.takeGrant() else { return }
         relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(count)) }
     }
 
@@ -404,13 +407,7 @@ final class Relay {
     @discardableResult
     func deliver() -> Bool {
         while let delivery = deliveries.first {
-            // Give the delivery back if its channel, connection or consumer is ending, or its queue has gone.
-            guard let client = delivery.channel.client.flatMap(node.channel), client.phase == .open,
-                !client.connection.isCloseAsked, !delivery.consumer.isCancelled,
-                // With automatic acks, deliver even if the queue has moved or is deleted: the home has already dropped
-                // the message, so this is the only copy.
-                delivery.consumer.isAutomaticAck || isQueueStillAtHome(of: delivery.consumer)
-            else {
+            guard let client = receivingChannel(of: delivery) else {
                 deliveries.removeFirst()
                 requeueUnseen(delivery.entry, on: delivery.channel, isAutomaticAck: delivery.consumer.isAutomaticAck)
                 continue
@@ -430,6 +427,18 @@ final class Relay {
         return false
     }
 
+    /// The client's channel that is to get a delivery. Nil if the delivery must be given back instead, because its
+    /// channel, connection or consumer is ending, or its queue has gone.
+    @inline(__always)
+    private func receivingChannel(of delivery: Delivery) -> Channel? {
+        guard let client = delivery.channel.client.flatMap(node.channel), client.phase == .open else { return nil }
+        if client.connection.isCloseAsked || delivery.consumer.isCancelled { return nil }
+        // With automatic acks, deliver even if the queue has moved or is deleted: the home has already dropped the
+        // message, so this is the only copy.
+        if delivery.consumer.isAutomaticAck { return client }
+        return isQueueStillAtHome(of: delivery.consumer) ? client : nil
+    }
+
     /// Whether the home is reachable and still holds the consumer's queue.
     @inline(__always)
     private func isQueueStillAtHome(of consumer: Consumer) -> Bool {
@@ -443,12 +452,12 @@ final class Relay {
         if areDeliveriesLeft { return }
         // Allow the home to send more bytes even if nothing was delivered. The deliveries may have been dropped with
         // their channel, and the home is still waiting for that permission.
-        guard isHeldUp else { return grantWindow() }
+        guard isParsingPaused else { return grantWindow() }
         // Parse the frames left in `inbox` in a later task. They end consumers, and the caller may be iterating over
         // the consumers.
         node.scheduleTask(
             .control { [self] _ in
-                if isHeldUp, !isOver { receiveDeferred([]) }
+                if isParsingPaused, !isOver { resumeParsing() }
                 return true
             })
     }
@@ -487,10 +496,10 @@ final class Relay {
     func lost() {
         guard !isHomeGone else { return }
         isHomeGone = true
-        // First pass all received deliveries to the consumers with automatic acks, including those behind a held-up
-        // frame, because the home already counts them as acknowledged.
+        // First pass all received deliveries to the consumers with automatic acks, including those that are not parsed
+        // yet, because the home already counts them as acknowledged.
         deliver()
-        if isHeldUp { receiveDeferred([]) }
+        if isParsingPaused { resumeParsing() }
         isOver = true
         relays.forget(self)
         connection?.relays[home] = nil
@@ -508,8 +517,8 @@ final class Relay {
             let unconfirmedCount = abandon(channel)
             unsentCount -= unconfirmedCount
         }
-        // Count the unsent publishes that got no nack as dropped. A `TransactionOutbox` loses nothing, because it sends
-        // its transactions again.
+        // Publishes in confirm mode have just been nacked. Count the other unsent ones as dropped, unless they are from
+        // a `TransactionOutbox`, which sends its transactions again.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
     }
 

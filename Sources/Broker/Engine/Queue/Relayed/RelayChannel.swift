@@ -44,8 +44,8 @@ final class RelayChannel {
     var isTransactional = false
     var prefetch = 0
     var channelPrefetch = 0
-    /// Maps this channel's publish numbers to the client's. The first element is for publish `firstUnconfirmed`. An
-    /// element is 0 once its publish is confirmed.
+    /// The client's sequence numbers of the publishes that await a confirm, in the order of sending. On this channel,
+    /// the first of them has the number `firstUnconfirmed`. An element is set to 0 once it is confirmed.
     private var unconfirmed = Deque<UInt64>()
     private var firstUnconfirmed: UInt64 = 1
     /// For each unconfirmed publish, the ids of its target queues that the node's recorder watches. The keys are the
@@ -53,7 +53,7 @@ final class RelayChannel {
     private var watched: [UInt64: [UInt64]] = [:]
     /// Consumers that the home has started and not ended, by the client's consumer tags.
     var consumers = NameTable<Consumer>()
-    /// Consumers that move to this home and that it has not accepted yet.
+    /// Consumers that are moving to this home, and still wait for its `basic.consume-ok`.
     var attaching = NameTable<Consumer>()
     /// Consumers that have moved to another home. This home may still send them deliveries until it confirms their
     /// cancellation.
@@ -64,7 +64,7 @@ final class RelayChannel {
     /// Commits that the home has not answered yet, oldest first; nil if no client waits for the result.
     var commits = Deque<(any CommitWaiter)?>()
     var content: Content?
-    /// Set if the channel carries this node's own transactions: the outbox that sends them.
+    /// The outbox that uses this channel to send this node's own transactions; nil for any other channel.
     weak var transactions: TransactionOutbox?
     /// Whether this channel stays open after the client's channel has ended, because a commit still has settlements to
     /// send.
@@ -78,12 +78,13 @@ final class RelayChannel {
         self.lastEarlierTag = lastEarlierTag
     }
 
-    /// Remembers the client's number of a publish that the home will confirm.
+    /// Records that a publish has been sent and awaits the home's confirm. `number` is its sequence number on the
+    /// client's channel.
     func published(_ number: UInt64) { unconfirmed.append(number) }
 
     /// Records the home's ack or nack of publish `tag`, and with `multiple` of all earlier ones too. Returns the
     /// client's numbers for those publishes that had not been answered before.
-    func confirmed(_ tag: UInt64, multiple: Bool) -> [UInt64] {
+    func removeUnconfirmed(_ tag: UInt64, multiple: Bool) -> [UInt64] {
         var numbers: [UInt64] = []
         if multiple {
             while firstUnconfirmed <= tag, let number = unconfirmed.popFirst() {
@@ -107,11 +108,11 @@ final class RelayChannel {
     func watch(_ number: UInt64, to queues: [UInt64]) { watched[number] = queues }
 
     /// Removes and returns the watched queues that these publishes went to, once for each publish.
-    func watchedQueues(of numbers: [UInt64]) -> [UInt64] {
+    func removeWatchedQueues(of numbers: [UInt64]) -> [UInt64] {
         guard !watched.isEmpty else { return [] }
         return numbers.flatMap { watched.removeValue(forKey: $0) ?? [] }
     }
 
     /// Removes all publishes that the home has not confirmed, and returns the client's numbers for them.
-    func removeAllUnconfirmed() -> [UInt64] { confirmed(.max, multiple: true) }
+    func removeAllUnconfirmed() -> [UInt64] { removeUnconfirmed(.max, multiple: true) }
 }

@@ -1,9 +1,9 @@
 internal import WarrenAMQP
 internal import WarrenBasics
 
-/// The home's end of a relay: the transport of an ordinary connection, which moves its bytes over the link. That
-/// connection does everything the client needs here: it keeps unacknowledged deliveries, limits them by prefetch,
-/// confirms publishes after the disk has them, and requeues deliveries when the client goes.
+/// The end of a relay on the node that holds the queues (the home). It is the transport of an ordinary connection,
+/// whose bytes travel over the link between the nodes instead of a socket. That connection serves the remote client
+/// like any other: it tracks unacknowledged deliveries, applies prefetch and confirms publishes.
 final class RelayEnd: Transport {
     let number: UInt64
     let peer: UInt32
@@ -20,7 +20,7 @@ final class RelayEnd: Transport {
     private var isWaitingForMetadata = false
     /// Whether the connection left bytes in `inbox` because it has paused reading. Otherwise any bytes left are an
     /// incomplete frame.
-    private var hasStopped = false
+    private var isReadingPaused = false
     private var isSendScheduled = false
     /// Whether the connection has been told that this transport cannot take more bytes.
     private var isFull = false
@@ -42,17 +42,20 @@ final class RelayEnd: Transport {
             var reader = ByteReader(frame.payload)
             guard let index = reader.uint64() else { throw .malformed }
             let bytes = reader.rest
-            guard window.received(bytes.count) else { throw .malformed }
+            guard window.acceptReceived(bytes.count) else { throw .malformed }
             neededIndex = max(neededIndex, index)
             inbox += bytes
             feed()
         case .relayWindow:
-            guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
+            guard let count = frame.payload.firstNumber, window.acceptGrant(Int(clamping: count)) else {
                 throw .malformed
             }
             // A grant of 0 means that the client is gone. Do not act on that while an ack or reject may still be unread
             // behind earlier publishes, because a delivery that the client has settled must not be requeued.
-            if count == 0 { connection.isClientGone = connection.heldBackBytes == 0 && !hasUnreadSettlement }
+            if count == 0 {
+                let maySettleMore = connection.heldBackBytes != 0 || hasUnreadSettlement
+                connection.isClientGone = !maySettleMore
+            }
             noteSending()
         case .relayClosed:
             lost()
@@ -74,9 +77,9 @@ final class RelayEnd: Transport {
         let consumedBytes = inbox.withUnsafeBytes { relays.node.receive($0, on: connection, now: relays.node.now) }
         inbox.removeFirst(consumedBytes)
         isFeeding = false
-        hasStopped = !connection.wantsReading
+        isReadingPaused = !connection.wantsReading
         window.consume(consumedBytes)
-        if let count = window.grant() {
+        if let count = window.takeGrant() {
             relays.member.write(.relayWindow, number, to: peer) { $0.appendNumber(UInt64(count)) }
         }
     }
@@ -110,7 +113,7 @@ final class RelayEnd: Transport {
         }
         noteSending()
         // If the connection answers these bytes at once, the next tick sends that answer.
-        if hasStopped, connection.wantsReading, !isWaitingForMetadata { feed() }
+        if isReadingPaused, connection.wantsReading, !isWaitingForMetadata { feed() }
     }
 
     private func noteSending() {

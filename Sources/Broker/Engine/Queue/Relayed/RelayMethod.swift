@@ -25,11 +25,14 @@ enum RelayPublish {
         _ payload: UnsafeRawBufferPointer
     ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind)? {
         var reader = WireReader(payload)
-        // The first four bytes are the class and method ids, which are skipped.
-        guard (try? reader.readUInt32()) != nil, let kind = try? PublishKind(rawValue: reader.readUInt16()),
-            let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)),
-            PublishMethod(key: key) != nil
-        else { return nil }
+        // Skip the class and method ids.
+        guard (try? reader.readUInt32()) != nil else { return nil }
+        guard let kind = try? PublishKind(rawValue: reader.readUInt16()) else { return nil }
+        guard let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)) else {
+            return nil
+        }
+        let isKeyWellFormed = PublishMethod(key: key) != nil
+        guard isKeyWellFormed else { return nil }
         // The rest must be one or more queue ids.
         guard reader.remaining > 0, reader.remaining.isMultiple(of: MemoryLayout<UInt64>.size) else { return nil }
         var queues: [UInt64] = []
@@ -41,8 +44,8 @@ enum RelayPublish {
     }
 }
 
-/// Ends a transaction on a relay that carries the transactions of the node that opened it: all publishes since the last
-/// mark belong to this transaction. No client may send it.
+/// Separates the transactions that a node sends over a relay: all publishes since the previous mark belong to
+/// `transaction`. No client may send it.
 ///
 ///     0   class, method    4 bytes
 ///     4   transaction      8 bytes
@@ -51,7 +54,7 @@ struct RelayMark: MethodPayload {
     static let id = MethodID(classID: 60, methodID: 0xFF02)
 
     let transaction: UInt64
-    /// Whether this may not be the first attempt. The home may have delivered the transaction's messages and then lost
+    /// Whether the transaction may have been sent before. If so, the home may have delivered its messages and then lost
     /// the transaction in a crash.
     let isRepeated: Bool
 

@@ -10,9 +10,9 @@ struct RelayOutbox: ~Copyable {
         let channel: UInt16
         let queues: [UInt64]
         let kind: PublishKind
-        /// The bytes of the body that have been staged so far.
-        var sent = 0
-        /// Whether the method and header frames have been staged.
+        /// How many bytes of the body have been written to `staged` as frames.
+        var stagedBodyBytes = 0
+        /// Whether the method and header frames have been written to `staged`.
         var hasBegun = false
 
         /// The bytes of memory that the queue ids use.
@@ -123,25 +123,25 @@ struct RelayOutbox: ~Copyable {
             content.hasBegun = true
             stageMethodAndHeader(of: content, record: bytes, shape)
         }
-        guard content.sent < shape.bodyBytes else { return true }
-        var count = min(Int(Limits.frameMax) - FrameHeader.overhead, shape.bodyBytes - content.sent)
+        guard content.stagedBodyBytes < shape.bodyBytes else { return true }
+        var count = min(Int(Limits.frameMax) - FrameHeader.overhead, shape.bodyBytes - content.stagedBodyBytes)
         let source: UnsafeRawPointer
         if shape.isChunked {
-            let offset = content.sent % Limits.chunkBytes
-            let index = content.sent / Limits.chunkBytes
+            let offsetInChunk = content.stagedBodyBytes % Limits.chunkBytes
+            let index = content.stagedBodyBytes / Limits.chunkBytes
             guard let chunk = node.store.bodies.chunkMemory(index, of: content.record, shape, ready: { _ in ready() })
             else {
                 isFetching = true
                 return false
             }
-            count = min(count, Limits.chunkBytes - offset)
-            source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
+            count = min(count, Limits.chunkBytes - offsetInChunk)
+            source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offsetInChunk
         } else {
-            source = bytes + shape.bodyOffset + content.sent
+            source = bytes + shape.bodyOffset + content.stagedBodyBytes
         }
         stageBodyFrame(UnsafeRawBufferPointer(start: source, count: count), on: content.channel)
-        content.sent += count
-        return content.sent == shape.bodyBytes
+        content.stagedBodyBytes += count
+        return content.stagedBodyBytes == shape.bodyBytes
     }
 
     private mutating func stageBodyFrame(_ body: UnsafeRawBufferPointer, on channel: UInt16) {
@@ -165,7 +165,7 @@ struct RelayOutbox: ~Copyable {
         staged += writer.bytes
     }
 
-    /// Allows sending again, once the chunk that it waited for has been read from disk.
+    /// Lets `dequeue` continue, now that the chunk of a large body that it was waiting for has been read from disk.
     mutating func fetched() { isFetching = false }
 
     /// Drops everything; returns how many messages were not sent completely.

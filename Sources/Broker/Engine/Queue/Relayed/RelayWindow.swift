@@ -17,26 +17,26 @@ struct RelayWindow {
     mutating func sent(_ count: Int) { sendable -= count }
 
     /// Adds a grant from the other end to `sendable`. Returns false if the grant exceeds the bytes in flight.
-    mutating func granted(_ count: Int) -> Bool {
+    mutating func acceptGrant(_ count: Int) -> Bool {
         guard count <= Limits.relayWindowBytes - sendable else { return false }
         sendable += count
         return true
     }
 
     /// Counts received bytes; false if they are more than were granted.
-    mutating func received(_ count: Int) -> Bool {
+    mutating func acceptReceived(_ count: Int) -> Bool {
         guard count <= receivable else { return false }
         receivable -= count
         return true
     }
 
-    /// Records that received bytes have been handled, so that `grant` can return them to the other end.
+    /// Records that received bytes have been handled, so that `takeGrant` can return them to the other end.
     mutating func consume(_ count: Int) { consumed += count }
 
-    /// Takes the consumed bytes and returns their number, which the caller must send to the other end as a grant. Nil
-    /// while they are too few to be worth a frame. Withholding a small grant cannot stall the sender in the middle of a
-    /// frame, because at most a quarter of the window is withheld.
-    mutating func grant() -> Int? {
+    /// Returns how many more bytes the other end may send, which the caller must tell it. Nil while too few bytes have
+    /// been consumed to be worth a frame. That cannot stall the sender, because less than a quarter of the window is
+    /// withheld.
+    mutating func takeGrant() -> Int? {
         guard consumed >= Self.minGrantBytes else { return nil }
         defer { consumed = 0 }
         receivable += consumed

@@ -4,7 +4,6 @@ internal import WarrenJournal
 /// A classic queue whose messages are on another node, its home. Everything goes over the relay of the client that uses
 /// the queue.
 final class RelayedQueue {
-    /// The queue that owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
@@ -14,7 +13,8 @@ final class RelayedQueue {
     var copy: ClassicQueue?
     /// The number of ready messages, as last reported by the home.
     private(set) var readyCount = 0
-    /// The channel of the message that the node itself has just published, until `answerWhenPublished` takes it.
+    /// The relay channel on which the node itself has just published a message. `answerWhenPublished` takes it, in
+    /// order to wait there for the confirm.
     private var publishing: RelayChannel?
 
     init(_ queue: Queue, on home: UInt32, copy: ClassicQueue?) {
@@ -31,7 +31,8 @@ final class RelayedQueue {
         guard queue.isDurable else { return .noQueue(queue.name, queue.virtualHost.name) }
         let names = node.cluster?.configuration.names ?? []
         // Nodes are numbered from 1.
-        let name = names.indices.contains(Int(home) - 1) ? names[Int(home) - 1] : "\(home)"
+        let homeIndex = Int(home) - 1
+        let name = names.indices.contains(homeIndex) ? names[homeIndex] : "\(home)"
         return ProtocolException(
             .notFound,
             "home node '\(name)' of durable queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is down or "
@@ -156,10 +157,11 @@ final class RelayedQueue {
     /// Forwards a client's `basic.cancel` to the home. Returns whether the reply must wait for deliveries that are in
     /// flight.
     func cancel(_ consumer: Consumer) -> Bool {
+        guard let (relay, relayChannel) = usableRelayChannel(for: consumer.channel) else { return false }
         // The consumer may be in `attaching`, if it is moving to this home and has not been accepted yet.
-        guard let (relay, relayChannel) = usableRelayChannel(for: consumer.channel),
+        let isKnownToHome =
             relayChannel.consumers[consumer.tag] === consumer || relayChannel.attaching[consumer.tag] === consumer
-        else { return false }
+        guard isKnownToHome else { return false }
         relayChannel.question = RelayChannel.Question(
             queue: queue, relayed: self, origin: .channel(consumer.channel.reference), cancelled: consumer.tag)
         relay.send(BasicCancel(consumerTag: consumer.tag), on: relayChannel)
@@ -273,8 +275,9 @@ final class RelayedQueue {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
         let maxWaitNanoseconds = Limits.proposalMilliseconds * 1_000_000
-        let waitStart = now - min(now, maxWaitNanoseconds)
-        let isDownTooLong = mirrors.isDown(home, at: waitStart)
+        // The home has been down too long if it was already down `maxWaitNanoseconds` ago.
+        let cutoff = now - min(now, maxWaitNanoseconds)
+        let isDownTooLong = mirrors.isDown(home, at: cutoff)
         return !isDownTooLong && mirrors.successor(in: mirroring, of: queue) != nil
     }
 

@@ -12,20 +12,21 @@ final class Relays {
     private(set) var own: [UInt64: Relay] = [:]
     private(set) var ends: [UInt64: RelayEnd] = [:]
     private var lastNumber: UInt64
-    /// A placeholder exchange for messages from other nodes. The sending node has already routed them and counted them
-    /// for the real exchange.
+    /// The exchange named in the routes of messages that arrive over relays. It is a dummy, because the sending node
+    /// has already routed those messages and counted them for the real exchange.
     let exchange = Exchange(name: "", settings: ExchangeDefinition(kind: .direct))
-    /// The relays with something to send at the end of the tick.
+    /// The numbers of the relays that have something to send at the end of the tick.
     private var sending: [UInt64] = []
-    /// The relays that wait for newer metadata.
+    /// The numbers of the relays that wait for this node to apply newer metadata.
     private var waiting: [UInt64] = []
     /// The metadata index at the last call of `metadataAdvanced`.
     private var seenIndex: UInt64 = 0
     /// The relays for requests of the control plane, by home and virtual host.
     private var forControl = NameTable<UInt64>()
-    /// The mirrored queues whose local consumers and requests must be sent to the leader again, each with the metadata
-    /// index that this node must apply first. `attachAt` is the time of the next attempt.
+    /// The ids of the mirrored queues whose local consumers and requests must be sent to the leader again. Each id maps
+    /// to the metadata index that this node must apply first.
     private var queuesToReattach: [UInt64: UInt64] = [:]
+    /// When `attachConsumers` next goes through `queuesToReattach`, in nanoseconds on the node's clock.
     private(set) var attachAt: UInt64?
 
     private static let nodeShift: UInt64 = 48
@@ -120,9 +121,8 @@ final class Relays {
     private func accept(_ number: UInt64, for client: RelayClient, from peer: UInt32) {
         let isOperational = node.isServing && node.store.failure == nil && !node.isShuttingDown
         // A relay for a node's transactions names no virtual host, because it is used for the queues of all of them.
-        let host =
-            client.virtualHost.isEmpty
-            ? node.topology.defaultVirtualHost : node.topology.virtualHosts[client.virtualHost]
+        let isForTransactions = client.virtualHost.isEmpty
+        let host = isForTransactions ? node.topology.defaultVirtualHost : node.topology.virtualHosts[client.virtualHost]
         guard ends.count < Limits.maxRelays, isOperational, member.isUp(peer), let host else {
             return member.write(.relayClosed, number, to: peer) { _ in }
         }

@@ -1,4 +1,5 @@
-/// Finds the bindings that a message matches, by the numbers that the exchange gave them.
+/// Finds the bindings of one exchange that match a message. A binding is identified by a number, which its `Exchange`
+/// assigns in order of creation.
 enum BindingIndex {
     case direct(DirectIndex)
     case fanout
@@ -45,7 +46,7 @@ final class DirectIndex {
         numbers[key] = keyNumbers.isEmpty ? nil : keyNumbers
     }
 
-    /// The bindings with this key, oldest first.
+    /// The numbers of the bindings with this routing key, oldest first.
     func match(_ routingKey: UnsafeRawBufferPointer) -> [UInt64] { numbers[Array(routingKey)] ?? [] }
 }
 

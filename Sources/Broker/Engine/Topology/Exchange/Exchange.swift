@@ -57,7 +57,6 @@ final class Exchange {
         return true
     }
 
-    /// Whether an identical binding exists.
     func has(_ binding: Binding) -> Bool { numbers[binding] != nil }
 
     /// Removes a binding; returns whether it was there.

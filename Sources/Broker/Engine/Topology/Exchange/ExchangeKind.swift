@@ -1,11 +1,11 @@
 /// How an exchange routes (AMQP 0-9-1 §3.1.3).
 enum ExchangeKind: String, Hashable, Sendable, CaseIterable {
-    /// By bindings whose key equals the message's routing key.
+    /// A binding matches if its key equals the message's routing key.
     case direct
-    /// By all bindings.
+    /// Every binding matches.
     case fanout
-    /// By bindings whose pattern of words matches the routing key.
+    /// A binding matches if the routing key fits its pattern of words and wildcards.
     case topic
-    /// By bindings whose arguments match the message's headers.
+    /// A binding matches if the message's headers satisfy its arguments.
     case headers
 }

@@ -27,7 +27,7 @@ struct HeadersMatch {
         return needsAll ? pairs.allSatisfy(satisfied) : pairs.contains(where: satisfied)
     }
 
-    /// Refuses arguments that RabbitMQ refuses.
+    /// Throws RabbitMQ's error if a binding's `x-match` argument is not one of the four known modes.
     static func check(_ arguments: FieldTable) throws(ProtocolException) {
         guard let mode = arguments["x-match"] else { return }
         guard let text = mode.text else {
@@ -45,7 +45,7 @@ struct HeadersMatch {
 
 /// Bindings of a headers exchange. All are checked, oldest first.
 final class HeadersIndex {
-    /// By ascending number.
+    /// Sorted by binding number, so that `remove` can use a binary search.
     private var bindings: [(number: UInt64, match: HeadersMatch)] = []
 
     func insert(_ number: UInt64, _ match: HeadersMatch) { bindings.append((number, match)) }

@@ -12,7 +12,7 @@ final class TopicTrie {
         @exclusivity(unchecked) var anyWord: Branch?
         @exclusivity(unchecked) var anyWords: Branch?
         @exclusivity(unchecked) var children: [Int: Branch] = [:]
-        /// Bindings whose pattern ends here, ascending.
+        /// The numbers of the bindings whose pattern ends at this branch, in ascending order.
         @exclusivity(unchecked) var numbers: [UInt64] = []
         /// The value of `searchCount` when `addingHashBranches` last visited this branch, so that one search never
         /// adds it twice.
@@ -43,10 +43,10 @@ final class TopicTrie {
         }
     }
 
-    /// All branches reached after some words.
+    /// A state of matching: all the branches that the first words of a routing key lead to.
     private final class State {
         let branches: [Branch]
-        /// The bindings that match a key which ends here, ascending.
+        /// The numbers of the bindings that match if the routing key has no more words, in ascending order.
         let numbers: [UInt64]
         /// The cached next states, by word number.
         @exclusivity(unchecked) var next: [Int: State] = [:]
@@ -58,10 +58,10 @@ final class TopicTrie {
     }
 
     private static let dot = UInt8(ascii: ".")
-    /// The numbers of the two wildcards.
+    /// The word numbers of the wildcards `*` and `#`. Literal words have positive numbers.
     private static var star: Int { -1 }
     private static var hash: Int { -2 }
-    /// The number of any word of a routing key that is in no pattern.
+    /// The word number shared by all words of routing keys that occur in no pattern.
     private static var unknownWord: Int { 0 }
     /// The maximum number of branches in all cached states. Beyond this the cache is emptied, because the number of
     /// states has no limit.

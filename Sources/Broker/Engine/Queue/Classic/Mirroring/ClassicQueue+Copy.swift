@@ -26,7 +26,7 @@ extension ClassicQueue {
             expiry: expiry)
         sorted.insert(entry)
         addBytes(of: entry)
-        noteLate(entry)
+        revisitForEviction(entry)
         return mustJournal
     }
 
@@ -43,7 +43,7 @@ extension ClassicQueue {
         for entry in entries(in: range) { endCopy(of: entry.sequence) }
     }
 
-    /// Adds a message that was recovered from the journal to the copy.
+    /// Adds a message to the copy while the journal is being replayed at startup.
     func restoreCopy(_ entry: QueueEntry) {
         sorted.insert(entry)
         addBytes(of: entry)
@@ -65,15 +65,14 @@ extension ClassicQueue {
         return leaderRanges.subtracting(sorted.sequenceRuns)
     }
 
-    /// Empties the copy at the start of a new session. For a durable queue, also journals a record that cancels all its
-    /// earlier records, so that the same messages can be written again.
+    /// Empties the copy when this node joins as a new mirror. For a durable queue, it also journals a record that
+    /// cancels the queue's earlier records, so that the same messages can be written again.
     func beginCopyAnew() {
         discardReady()
         deliveredUpTo = 0
         if node.store.journal.keepsBytes, queue.isDurable { node.store.journalNewBeginning(of: queue) }
     }
 
-    /// Records that the leader has delivered the messages up to this arrival number.
     func leaderDelivered(upTo arrival: UInt64) { deliveredUpTo = max(deliveredUpTo, arrival) }
 }
 

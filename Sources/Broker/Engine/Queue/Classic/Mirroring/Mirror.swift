@@ -27,13 +27,12 @@ final class Mirror {
     private var leader: UInt32 = 0
     private var header = MirrorHeader(epoch: 0, session: 0, index: 0)
     private var assembly: Assembly?
-    /// The last operation that has been applied.
     private var lastApplied: UInt64 = 0
     /// The last operation that may be acknowledged, because it is on disk or need not be.
     private var lastSafe: UInt64 = 0
     /// The number of disk writes that have not completed yet.
     private var pendingWrites = 0
-    /// Whether anything has been journaled since the last call of `acknowledge`.
+    /// Whether the copy has written to the journal since `acknowledge` last started to wait for the disk.
     private var hasUnawaitedWrites = false
     private var isAcknowledgementScheduled = false
 
@@ -79,8 +78,9 @@ final class Mirror {
         acknowledge()
     }
 
-    /// Starts a session. A mirror that is in sync keeps the messages that the leader holds too, and reports which ones
-    /// it lacks. A new mirror starts empty. Either may change the journal, so the acknowledgement waits for the disk.
+    /// Starts a session with the leader. A mirror that is in sync drops the messages that the leader no longer has, and
+    /// reports the ones that it lacks. A new mirror starts empty. Both may write to the journal, so the acknowledgement
+    /// waits for the disk.
     private func begin(_ begin: MirrorBegin) {
         lastApplied = begin.operation
         lastSafe = 0
@@ -113,7 +113,7 @@ final class Mirror {
         case .chunk: return try receiveChunk(&reader)
         case .ended: try receiveRemovals(&reader)
         case .endedRange:
-            guard let range = reader.bytes(Self.rangeBytes).flatMap(MirrorRanges.decode)?.first else {
+            guard let bytes = reader.bytes(Self.rangeBytes), let range = MirrorRanges.decode(bytes)?.first else {
                 throw .malformed
             }
             copy.endCopies(in: range)
@@ -124,7 +124,7 @@ final class Mirror {
         lastApplied = operation
     }
 
-    /// Removes the messages that an `ended` operation lists from the copy.
+    /// Reads the sequences in an `ended` operation, and removes these messages from the copy.
     private func receiveRemovals(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
         guard let count = reader.uint32(), let bytes = reader.bytes(Self.sequenceBytes * Int(count)) else {
             throw .malformed
@@ -146,10 +146,11 @@ final class Mirror {
     /// Stores the next chunk of the message in `assembly`, and adds the message to the copy after its last chunk.
     /// Throws if no chunk is expected, or if it has the wrong size.
     private func receiveChunk(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
-        guard var assembly = self.assembly, let count = reader.uint32().map({ Int($0) }),
-            let start = reader.bytes(count)?.baseAddress,
-            count == MessageRecord.chunkBytes(assembly.nextChunk, of: assembly.shape.bodyBytes)
-        else { throw .malformed }
+        guard var assembly = self.assembly, let encodedSize = reader.uint32() else { throw .malformed }
+        let count = Int(encodedSize)
+        guard let start = reader.bytes(count)?.baseAddress else { throw .malformed }
+        let expectedCount = MessageRecord.chunkBytes(assembly.nextChunk, of: assembly.shape.bodyBytes)
+        guard count == expectedCount else { throw .malformed }
         let memory = node.store.memory.allocate(count)
         node.store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
         MessageRecord.setChunk(

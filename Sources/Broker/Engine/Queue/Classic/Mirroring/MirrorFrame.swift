@@ -34,7 +34,7 @@ extension MirrorHeader {
     }
 }
 
-/// The start of a session.
+/// The frame with which a queue's leader starts its session with a mirror.
 ///
 ///     0   operation        8 bytes    the mirror is sent the operations after this one
 ///     8   delivered        8 bytes    the highest arrival number that has been delivered
@@ -43,7 +43,7 @@ extension MirrorHeader {
 struct MirrorBegin {
     let operation: UInt64
     let deliveredUpTo: UInt64
-    /// Nil if the mirror starts empty.
+    /// The sequences of the messages that the leader holds; nil if the mirror must start empty.
     let held: [ClosedRange<UInt64>]?
 
     func encode(into bytes: inout [UInt8]) {
@@ -67,7 +67,7 @@ extension MirrorBegin {
     }
 }
 
-/// Sequences as ranges.
+/// Encodes a set of message sequences as a list of ranges. Sizes are in bytes.
 ///
 ///     each range      first 8 | last 8
 enum MirrorRanges {
@@ -121,7 +121,7 @@ enum MirrorOperation {
         case chunk = 5
     }
 
-    /// The header of a message.
+    /// The fields in front of the message in a `message` operation.
     ///
     ///     0   sequence         8 bytes
     ///     8   expiry           8 bytes    nanoseconds since 1970

@@ -11,7 +11,7 @@ extension MirrorLeader {
         for home in mirroring.mirrors where shouldRemoveMirror(on: home.node, at: time) {
             kinds.append(.lost(home.node))
         }
-        // Declare no mirror in sync while an open transaction holds operations back from the mirrors.
+        // No new mirror may be listed as in sync while an unfinished transaction keeps operations from being sent.
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {
             guard let session = session(mirror.node), hasAllEarlierMessages(session) else { continue }
             if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
@@ -41,8 +41,8 @@ extension MirrorLeader {
 
     /// Whether a mirror that has all messages from before it joined may now be listed as in sync.
     ///
-    /// The first call makes new confirms wait for the mirror. Earlier confirms did not wait for it, so it is in sync
-    /// only once it has also acknowledged all operations from before that call.
+    /// From the first call on, confirms wait for this mirror. Earlier confirms did not, so the mirror is in sync only
+    /// once it has acknowledged every operation up to that call.
     private func hasCaughtUp(_ session: MirrorSession) -> Bool {
         if session.inSyncOperation == nil {
             flushPendingChanges()
@@ -55,13 +55,13 @@ extension MirrorLeader {
 
     /// Whether the mirrors must be checked again later even if no event occurs, because one may come up, time out or
     /// need to be synchronised.
-    var isUnsettled: Bool {
+    var needsLaterReview: Bool {
         sessions.contains { session in
             let mayComeUp = session.phase == .waiting
-            let mayTimeOut = session.isAwaitedByConfirms && session.silentSince != nil
+            let mayTimeOut = session.isAwaitedByConfirms && session.silentSinceHeartbeat != nil
             if mayComeUp || mayTimeOut { return true }
-            // The mirror may be synchronised later.
-            return session.isBehind && wantsSync
+            let isAwaitingSync = session.isBehind && wantsSync
+            return isAwaitingSync
         }
     }
 
@@ -74,7 +74,7 @@ extension MirrorLeader {
     /// cannot reach the metadata leader, and so does not learn that it is a mirror. The node can rejoin as a new
     /// mirror, for which confirms do not wait.
     private func isSilent(_ peer: UInt32) -> Bool {
-        guard let session = session(peer), session.isAwaitedByConfirms, let since = session.silentSince else {
+        guard let session = session(peer), session.isAwaitedByConfirms, let since = session.silentSinceHeartbeat else {
             return false
         }
         return mirrors.member.heartbeats - since >= Limits.mirrorSilenceHeartbeats

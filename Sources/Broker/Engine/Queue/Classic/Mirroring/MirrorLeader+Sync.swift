@@ -18,8 +18,8 @@ extension MirrorLeader {
         if let sync { peerDown(sync.session.node) }
     }
 
-    /// Queues a message from before a mirror joined for that mirror alone. This is not a new operation, so it reuses
-    /// the number of the last one.
+    /// Queues an older message for sending to a mirror that is being synchronised. This is not a new change of the
+    /// queue, so it reuses the number of the last operation.
     func send(_ entry: QueueEntry, to session: MirrorSession) {
         node.store.memory.retain(entry.record)
         session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
@@ -36,6 +36,5 @@ extension MirrorLeader {
         return lastOperation
     }
 
-    /// Tells the running synchronisation, if any, that a message has been requeued.
     func returned(_ entry: QueueEntry) { sync?.returned(entry) }
 }

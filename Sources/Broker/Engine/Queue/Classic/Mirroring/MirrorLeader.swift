@@ -1,14 +1,14 @@
 internal import DequeModule
 internal import WarrenJournal
 
-/// An event that waits until all mirrors in sync have the queue's changes.
+/// Something that must wait until all mirrors in sync have received the latest changes of a queue.
 enum MirrorWaiter {
     /// The confirm of a channel's publish.
     case confirm(Channel, number: UInt64)
     /// The answer to a publish of the control plane.
     case control(UInt64)
     case commit(TransactionEnd)
-    /// The removal of a message whose dead letter is in this queue.
+    /// A dead letter in this queue. Its source queue's mirrors keep the original message until the wait is over.
     case deadLetter(MirroredDeadLetter)
 }
 
@@ -51,7 +51,7 @@ final class MirrorLeader {
     private(set) var sessions: [MirrorSession] = []
     /// Mirrors that went down, until the metadata has removed them.
     private(set) var failed: [UInt32] = []
-    /// The failed mirrors that the metadata lists as in sync, or may list by now. Any of them could become the next
+    /// The mirrors in `failed` that were in sync, or about to be listed as in sync. Any of them could become the next
     /// leader until the metadata has removed it.
     private var failedInSync: [UInt32] = []
     /// Mirrors that did not answer while a large backlog built up for them. No operations are queued for them until
@@ -59,16 +59,16 @@ final class MirrorLeader {
     private var silentMirrors: [UInt32] = []
     private(set) var lastOperation: UInt64 = 0
     private var waiting = Deque<Waiting>()
-    /// Transactions that are not yet durable on this node, oldest first, and the first operation that may belong to
-    /// each.
+    /// The transactions that are not yet durable on this node, oldest first. `operation` is the first operation that
+    /// the transaction can have caused.
     private var openTransactions: [(end: TransactionEnd, operation: UInt64)] = []
     /// The last operation whose waiters have been notified.
     private var lastReleased: UInt64 = 0
-    /// Messages that have left the queue since operations were last sent.
-    private var ended: [UInt64] = []
+    /// The sequences of the messages that have left the queue since the last `flushPendingChanges`.
+    private var unsentRemovals: [UInt64] = []
     /// The highest arrival number of any message that may have been delivered.
-    private var delivered: UInt64 = 0
-    /// Whether `delivered` still has to be sent to the mirrors.
+    private var deliveredUpTo: UInt64 = 0
+    /// Whether `deliveredUpTo` still has to be sent to the mirrors.
     var hasUnsentDeliveries = false
     /// Whether an operator has asked to synchronise the mirrors, and some still lack messages.
     var isSyncAsked = false
@@ -101,9 +101,9 @@ final class MirrorLeader {
     var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
     private var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
-    /// Called when a mirror's copy has been compared with the leader's, or the mirror is gone. Deliveries start once
-    /// the missing messages of all mirrors in sync have been queued for sending.
-    private func mirrorCompared() {
+    /// Ends the `comparing` phase and starts deliveries, once every mirror in sync has reported which messages it lacks
+    /// and these have been queued for sending.
+    private func startDeliveringIfCompared() {
         guard case .comparing = phase else { return }
         let isAnyMirrorPending = sessions.contains { $0.isAwaitedByConfirms && $0.phase != .streaming }
         guard !isAnyMirrorPending else { return }
@@ -163,7 +163,7 @@ final class MirrorLeader {
 
     /// Creates a session with the mirror on `peer`, and starts it if that node is up.
     private func openSession(with peer: UInt32, isAwaitedByConfirms: Bool) {
-        // Deliveries and removals from before the session must not become operations of the new session.
+        // Flush first, so that the new session is not sent deliveries and removals that happened before it began.
         flushPendingChanges()
         let session = MirrorSession(
             node: peer, number: mirrors.newSessionNumber(), index: node.topology.index,
@@ -177,7 +177,7 @@ final class MirrorLeader {
     /// Sends a mirror the frame that starts its session, unless the session has begun already or the mirror is down.
     private func begin(_ session: MirrorSession) {
         guard session.phase == .waiting, mirrors.member.isUp(session.node) else { return }
-        session.silentSince = mirrors.member.heartbeats
+        session.silentSinceHeartbeat = mirrors.member.heartbeats
         let begin: MirrorBegin
         if session.isAwaitedByConfirms {
             // A mirror in sync keeps its messages, and reports which of the leader's messages it lacks.
@@ -220,15 +220,17 @@ final class MirrorLeader {
         openMissingSessions()
         // Confirms and deliveries may have been waiting only for a mirror that has now been removed.
         releaseWaiters()
-        mirrorCompared()
+        startDeliveringIfCompared()
     }
 
-    /// Closes the sessions of nodes that are no longer mirrors, or have become mirrors again since.
+    /// Closes the sessions with nodes that are no longer mirrors, or that have left and joined again since the session
+    /// began.
     private func closeOutdatedSessions(_ mirroring: QueueMirroring) {
         for session in sessions where !mirroring.isMirror(session.node) { close(session) }
-        // A mirror that was lost and has joined again needs a new session.
         for mirror in mirroring.unsynchronised {
-            if let session = session(mirror.node), session.index < mirror.index { close(session) }
+            guard let session = session(mirror.node) else { continue }
+            let hasRejoinedSince = session.index < mirror.index
+            if hasRejoinedSince { close(session) }
         }
     }
 
@@ -255,7 +257,7 @@ final class MirrorLeader {
         close(session)
         failed.append(peer)
         if session.isAwaitedByConfirms { failedInSync.append(peer) }
-        mirrorCompared()
+        startDeliveringIfCompared()
         mirrors.scheduleReview()
     }
 
@@ -286,7 +288,7 @@ final class MirrorLeader {
     /// Records that a message has left the queue, so that the mirrors remove it too.
     @inline(never)
     func ended(_ entry: QueueEntry) {
-        ended.append(entry.sequence)
+        unsentRemovals.append(entry.sequence)
         sync?.ended(entry.sequence)
         // A mirror that joined after this message arrived now lacks one message fewer, and may have caught up.
         for session in sessions where session.isBehind && entry.arrival <= session.lastArrivalBeforeJoin {
@@ -300,8 +302,8 @@ final class MirrorLeader {
     /// dead letter is safely stored. The caller must have retained the record of `letter`.
     func deadLettered(_ entry: QueueEntry, as letter: Publish) {
         // Undo the removal that `ended` has just recorded.
-        if ended.last == entry.sequence { ended.removeLast() }
-        // If a commit rejected the message, it must wait until the mirrors have dropped it.
+        if unsentRemovals.last == entry.sequence { unsentRemovals.removeLast() }
+        // If a transaction has rejected the message, its commit must wait until the mirrors have dropped the message.
         node.committing?.awaitMirroredDeadLetter()
         node.store.whenDurable(
             .deadLetter(MirroredDeadLetter(of: entry.sequence, in: self, as: letter, commit: node.committing)))
@@ -311,7 +313,7 @@ final class MirrorLeader {
     /// message.
     func ended(_ sequence: UInt64) {
         guard !hasEnded else { return }
-        ended.append(sequence)
+        unsentRemovals.append(sequence)
         noteSending()
     }
 
@@ -336,8 +338,8 @@ final class MirrorLeader {
 
     /// Records, for the mirrors, that the messages up to this arrival number may have been delivered.
     func delivered(upTo arrival: UInt64) {
-        guard arrival > delivered else { return }
-        delivered = arrival
+        guard arrival > deliveredUpTo else { return }
+        deliveredUpTo = arrival
         hasUnsentDeliveries = true
         noteSending()
     }
@@ -349,14 +351,14 @@ final class MirrorLeader {
             hasUnsentDeliveries = false
             lastOperation += 1
             for session in sessions {
-                session.append(lastOperation, .delivered(delivered), byteCount: MirrorOperation.deliveredBytes)
+                session.append(lastOperation, .delivered(deliveredUpTo), byteCount: MirrorOperation.deliveredBytes)
             }
         }
-        guard !ended.isEmpty else { return }
+        guard !unsentRemovals.isEmpty else { return }
         lastOperation += 1
-        let byteCount = MirrorOperation.endedBytes(count: ended.count)
-        for session in sessions { session.append(lastOperation, .ended(ended), byteCount: byteCount) }
-        ended.removeAll(keepingCapacity: true)
+        let byteCount = MirrorOperation.endedBytes(count: unsentRemovals.count)
+        for session in sessions { session.append(lastOperation, .ended(unsentRemovals), byteCount: byteCount) }
+        unsentRemovals.removeAll(keepingCapacity: true)
     }
 
     /// Makes the node call `send` at the end of the tick.
@@ -422,7 +424,7 @@ final class MirrorLeader {
     /// publishers, and it may not learn for a long time that it is a mirror.
     private func closeSilentSessions() {
         for session in sessions where !session.isAwaitedByConfirms {
-            let hasNeverAnswered = !session.hasAnswered && !session.knowsItsRole
+            let hasNeverAnswered = !session.hasAnswered && !session.hasAnsweredEarlierSession
             guard hasNeverAnswered, session.backlog > Limits.mirrorBacklogBytes else { continue }
             close(session)
             silentMirrors.append(session.node)
@@ -448,11 +450,11 @@ final class MirrorLeader {
         if let index = silentMirrors.firstIndex(of: peer) {
             silentMirrors.remove(at: index)
             openMissingSessions()
-            session(peer)?.knowsItsRole = true
+            session(peer)?.hasAnsweredEarlierSession = true
             return
         }
         guard let session = session(peer), session.number == header.session else { return }
-        session.silentSince = nil
+        session.silentSinceHeartbeat = nil
         let payload = frame.payload.dropFirst(MirrorHeader.byteCount)
         if frame.kind == .mirrorAcknowledged {
             try receiveAcknowledgement(payload, in: session)
@@ -525,11 +527,11 @@ final class MirrorLeader {
             for entry in warmEntries { node.store.release(entry.record) }
             return
         }
-        // Number them 0, because these messages precede this leader's first operation.
+        // Use operation number 0, because these messages were enqueued before this leader took over.
         session.prepend(warmEntries.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
         session.phase = .streaming
         noteSending()
-        mirrorCompared()
+        startDeliveringIfCompared()
     }
 
     // MARK: Waiting

@@ -5,11 +5,8 @@ internal import WarrenManagementModel
 struct MirrorPolicy: Hashable, Sendable {
     /// `ha-mode` and `ha-params`: the nodes that hold the queue, the leader included.
     enum Mode: Hashable, Sendable {
-        /// Every node.
         case all
-        /// This number of nodes.
         case exactly(Int)
-        /// These nodes, by their names.
         case nodes([String])
     }
 
@@ -51,6 +48,5 @@ extension Node {
 }
 
 extension Queue {
-    /// The mirroring settings of the queue's policy.
     var mirrorPolicy: MirrorPolicy? { settings.isQuorum ? nil : MirrorPolicy(policy) }
 }

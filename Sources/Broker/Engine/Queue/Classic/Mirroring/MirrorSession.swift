@@ -15,7 +15,6 @@ final class MirrorSession {
             case delivered(UInt64)
         }
 
-        /// Its number among the leader's operations.
         let operation: UInt64
         let content: Content
         let byteCount: Int
@@ -33,20 +32,22 @@ final class MirrorSession {
 
     let node: UInt32
     let number: UInt64
-    /// The metadata index at which the node is known to be a mirror.
+    /// The leader's metadata index when the session began. The mirror handles the session's frames only once it has
+    /// applied the metadata up to this index.
     let index: UInt64
     var phase = Phase.waiting
     /// Whether confirms wait for the mirror: it is in sync, or is about to be.
     var isAwaitedByConfirms: Bool
     /// All operations up to this one have been acknowledged by the mirror.
     private(set) var acknowledged: UInt64
-    /// Whether the mirror has answered. Before that it may not know that it is a mirror, and may hold an old copy.
+    /// Whether the mirror has acknowledged anything in this session. Until then it may not know that it is a mirror,
+    /// and may hold an old copy of the queue.
     private(set) var hasAnswered = false
     /// How many heartbeats the leader's node had sent when the session began; nil once the mirror has sent any frame.
-    var silentSince: UInt64?
-    /// Whether the mirror has answered an earlier session. If so, it knows that it is a mirror, and publishers wait for
-    /// it.
-    var knowsItsRole = false
+    var silentSinceHeartbeat: UInt64?
+    /// Whether the mirror has answered an earlier session, and so knows that it is a mirror. If it falls behind,
+    /// publishers are then paused instead of the session being closed.
+    var hasAnsweredEarlierSession = false
     /// The operation that a new mirror must acknowledge to be in sync; nil until confirms start to wait for the mirror.
     var inSyncOperation: UInt64?
     /// The number of messages from before the mirror joined that are still in the queue. As long as there are any, the
@@ -63,16 +64,16 @@ final class MirrorSession {
     /// The index of the next chunk to send of the first message in `items`; 0 if none of its chunks has been sent.
     private var nextChunk = 0
     /// Whether the first item is a chunked message that has been sent in part.
-    private var hasBegunChunked = false
+    private var isMessagePartlySent = false
     private var isFetchingChunk = false
 
     /// The estimated bytes that an item takes besides its content.
     private static let overheadBytes = 64
-    /// The size of the id that a record has in place of a chunked body.
+    /// A record with a chunked body holds the body's id instead of the body. This is the size of that id.
     private static let bodyIDBytes = 8
 
-    /// Creates a session. A mirror that confirms wait for must acknowledge every operation. A new mirror is sent only
-    /// those after `operation`, so the earlier ones count as acknowledged.
+    /// Creates a session. If confirms wait for the mirror, it must acknowledge every operation. Otherwise it is a new
+    /// mirror and is sent only the operations after `operation`, so the earlier ones count as acknowledged.
     init(node: UInt32, number: UInt64, index: UInt64, isAwaitedByConfirms: Bool, after operation: UInt64) {
         self.node = node
         self.number = number
@@ -114,9 +115,11 @@ final class MirrorSession {
     /// Counts all operations that have been sent as acknowledged.
     func acknowledgeSent(through latestOperation: UInt64) {
         guard phase == .streaming else { return }
-        // Everything before the first unsent item has been sent. `max` prevents an underflow, because messages that the
-        // mirror lacked at the start of the session have operation number 0.
-        let lastSentOperation = items.first.map { max($0.operation, 1) - 1 } ?? latestOperation
+        var lastSentOperation = latestOperation
+        if let firstUnsent = items.first {
+            // `max` prevents an underflow, because the messages from `prepend` have operation number 0.
+            lastSentOperation = max(firstUnsent.operation, 1) - 1
+        }
         acknowledged = max(acknowledged, lastSentOperation)
     }
 
@@ -128,8 +131,9 @@ final class MirrorSession {
         guard phase == .streaming, let nextItem = items.first, nextItem.operation < limit, !isFetchingChunk else {
             return false
         }
-        // The mirror acknowledges a message only when it has all chunks, so the remaining chunks may exceed the window.
-        return inFlightBytes < Limits.mirrorWindowBytes || hasBegunChunked
+        // Finish a partly sent message even if that exceeds the limit, because the mirror acknowledges it only once it
+        // has all its chunks.
+        return inFlightBytes < Limits.mirrorWindowBytes || isMessagePartlySent
     }
 
     /// Encodes the next operations that are numbered below `limit`, as many as fit into about one frame, and counts
@@ -172,14 +176,14 @@ final class MirrorSession {
         case .message(let record, let sequence, let wallExpiry, let flags):
             let memory = UnsafeRawPointer(node.store.memory.bytes(of: record))
             let shape = MessageRecord.shape(of: memory)
-            if !hasBegunChunked {
+            if !isMessagePartlySent {
                 writeOperationHeader(.message)
                 // For a chunked message, leave out the body's id; see `MirrorOperation.Kind.message`.
                 let count = shape.journaledBytes - (shape.isChunked ? Self.bodyIDBytes : 0)
                 MirrorOperation.Message(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: count)
                     .encode(into: &bytes)
                 bytes += UnsafeRawBufferPointer(start: memory + MessageRecord.memoryBytes, count: count)
-                hasBegunChunked = shape.isChunked
+                isMessagePartlySent = shape.isChunked
             }
             if shape.isChunked {
                 // Write only one chunk per call, because a chunk fills about one frame.
@@ -212,7 +216,7 @@ final class MirrorSession {
         nextChunk += 1
         guard nextChunk == shape.chunkCount else { return false }
         nextChunk = 0
-        hasBegunChunked = false
+        isMessagePartlySent = false
         return true
     }
 

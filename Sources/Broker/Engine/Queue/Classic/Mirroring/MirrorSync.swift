@@ -19,11 +19,12 @@ final class MirrorSync {
     private var scannedUpTo: UInt64 = 0
     /// Whether the synchronisation is waiting for a disk read, or for the search of the unacknowledged deliveries.
     private var isReading = false
-    private var hasSentReady = false
+    private var hasSentAllReady = false
     /// Requeued messages that are only on disk, and still to be sent.
     private var requeuedEntries: [QueueEntry] = []
-    private var hasSentUnacked = false
-    /// How often the unacknowledged messages were read again because compaction had moved some.
+    private var hasSentAllUnacked = false
+    /// How often the unacknowledged messages have been read from disk. The read is repeated if compaction has moved
+    /// any.
     private var readAttempts = 0
     private static let maxReadAttempts = 100
     /// The mirror has everything once it acknowledges this operation.
@@ -51,28 +52,27 @@ final class MirrorSync {
         if isReading { return false }
         continueScanOfReady()
         if isReading { return false }
-        if hasSentReady, !hasSentUnacked {
+        if hasSentAllReady, !hasSentAllUnacked {
             sendUnacked()
             return false
         }
         if let markerOperation { return session.acknowledged >= markerOperation }
-        // A closed channel requeues its deliveries over several ticks, so wait until every message from before the
-        // mirror joined has been sent.
-        if hasSentUnacked, requeuedEntries.isEmpty, copiedSequences.count >= session.olderMessageCount {
-            markerOperation = leader.appendMarker()
-        }
+        // Some messages may have been neither ready nor unacknowledged so far, because a closed channel requeues its
+        // deliveries over several ticks. Send the marker only once these have been sent too.
+        let hasCopiedAll = requeuedEntries.isEmpty && copiedSequences.count >= session.olderMessageCount
+        if hasSentAllUnacked, hasCopiedAll { markerOperation = leader.appendMarker() }
         return false
     }
 
     /// Sends the mirror the next ready messages. Stops early if the mirror has too many unacknowledged bytes, or if
     /// some messages must first be read from disk.
     private func continueScanOfReady() {
-        while !isReading, !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
+        while !isReading, !hasSentAllReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
                 after: scannedUpTo, through: classic.highestSequence(ofArrival: session.lastArrivalBeforeJoin),
                 limit: node.sliceLimit(Limits.mirrorCopiedPerSlice))
             guard let lastEntry = entries.last else {
-                hasSentReady = true
+                hasSentAllReady = true
                 return
             }
             scannedUpTo = lastEntry.sequence
@@ -128,9 +128,9 @@ final class MirrorSync {
             })
     }
 
-    /// Reads unacknowledged messages from disk and sends them. If compaction has moved some of them, `hasSentUnacked`
-    /// stays false, so that `proceed` searches for them again. After `maxReadAttempts`, a missing message counts as a
-    /// disk failure.
+    /// Reads unacknowledged messages from disk and sends them. If compaction has moved some of them,
+    /// `hasSentAllUnacked` stays false, so that `proceed` searches for them again. After `maxReadAttempts`, a missing
+    /// message counts as a disk failure.
     private func readUnacked(_ entries: [QueueEntry]) {
         readAttempts += 1
         readAndSend(
@@ -138,12 +138,12 @@ final class MirrorSync {
             currentEntry: { [self] entry in settledSequences.contains(entry.sequence) ? nil : entry }
         ) { [self] foundAll in
             guard foundAll || readAttempts >= Self.maxReadAttempts else { return }
-            hasSentUnacked = true
+            hasSentAllUnacked = true
             settledSequences = []
         }
         // If nothing had to be read from disk, the completion handler above is not called, so finish this step here.
         if !isReading {
-            hasSentUnacked = true
+            hasSentAllUnacked = true
             leader.continueSync()
         }
     }
@@ -216,21 +216,20 @@ final class MirrorSync {
     /// Sends the mirror a message from before it joined. Skips a message that is newer, is only on disk, or has been
     /// sent already.
     func sendIfMissing(_ entry: QueueEntry) {
-        guard !isOver, entry.arrival <= session.lastArrivalBeforeJoin, !entry.isCold,
-            copiedSequences.insert(entry.sequence).inserted
-        else { return }
-        leader.send(entry, to: session)
+        guard !isOver, entry.arrival <= session.lastArrivalBeforeJoin, !entry.isCold else { return }
+        let isFirstCopy = copiedSequences.insert(entry.sequence).inserted
+        if isFirstCopy { leader.send(entry, to: session) }
     }
 
     // MARK: Meanwhile
 
-    /// Whether requeued messages wait to be sent.
     var hasRequeuedToSend: Bool { !requeuedEntries.isEmpty }
 
     /// Called when a message is requeued. Makes sure that the mirror gets it: at once if it is in memory, and otherwise
     /// through `requeuedEntries`.
     func returned(_ entry: QueueEntry) {
-        if !hasSentUnacked { settledSequences.insert(entry.sequence) }
+        // The message is no longer unacknowledged, so `sendUnacked` must skip it.
+        if !hasSentAllUnacked { settledSequences.insert(entry.sequence) }
         guard entry.isCold else { return sendIfMissing(entry) }
         guard entry.arrival <= session.lastArrivalBeforeJoin, !copiedSequences.contains(entry.sequence) else { return }
         // The message is ready again, but the scan of the ready messages may already have passed its position.
@@ -241,7 +240,7 @@ final class MirrorSync {
     /// Called when a message has left the queue. It no longer counts as copied, and `sendUnacked` must not send it.
     func ended(_ sequence: UInt64) {
         copiedSequences.remove(sequence)
-        if !hasSentUnacked { settledSequences.insert(sequence) }
+        if !hasSentAllUnacked { settledSequences.insert(sequence) }
     }
 
     /// Called when the messages in `ranges` have been purged. They no longer count as copied.

@@ -17,9 +17,9 @@ final class Mirrors {
     private var lastSession: UInt64
     /// When to review the mirrors of all queues; nil while no review is needed.
     private var reviewAt: UInt64?
-    /// The requested changes and when they were requested, so that they are not repeated at once.
+    /// When each change was last proposed to the metadata, so that it is not proposed again too soon.
     private var requestedAt: [MirrorChange: UInt64] = [:]
-    /// For each other node, the time from which it counts as down unless it is connected.
+    /// For each other node, the time after which a missing connection means that the node is down.
     private var downFrom: [UInt32: UInt64]
     /// Other nodes that were stopped cleanly, with their incarnations.
     private var cleanlyStopped: [QueueHome] = []
@@ -36,7 +36,7 @@ final class Mirrors {
     private var mustDisownAgain = false
     /// How many queues each node leads or mirrors, including mirrors that are about to be placed. Counted at most once
     /// per tick, when a queue needs another mirror.
-    private var load: [UInt32: Int]?
+    private var cachedQueueCounts: [UInt32: Int]?
     /// Whether the queues have been restored from the journal.
     private(set) var isRestored = false
 
@@ -59,19 +59,24 @@ final class Mirrors {
     // MARK: Nodes
 
     /// Whether a peer counts as down. Just after this node has started, peers get a grace period in which to connect.
-    func isDown(_ peer: UInt32, at time: UInt64) -> Bool { !member.isUp(peer) && (downFrom[peer] ?? 0) <= time }
+    func isDown(_ peer: UInt32, at time: UInt64) -> Bool {
+        guard !member.isUp(peer) else { return false }
+        let graceEnd = downFrom[peer] ?? 0
+        return graceEnd <= time
+    }
 
     /// The given node together with its current incarnation; nil if the node is not up.
     func upHome(_ node: UInt32) -> QueueHome? {
-        node == member.configuration.node ? member.home : member.upHomes.first { $0.node == node }
+        let isThisNode = node == member.configuration.node
+        return isThisNode ? member.home : member.upHomes.first { $0.node == node }
     }
 
     /// Called when another node announces a clean stop. `successor` then applies `ha-promote-on-shutdown` instead of
     /// `ha-promote-on-failure` to its queues.
     func stopping(_ home: QueueHome) { cleanlyStopped.append(home) }
 
-    /// Called when a node has connected. Starts the sessions with its mirrors, and moves this node's consumers back to
-    /// the queues that it leads.
+    /// Called when `peer` has connected. Starts the sessions with the mirrors on `peer`, and reattaches this node's
+    /// consumers to the queues that `peer` leads.
     func peerUp(_ peer: UInt32) {
         cleanlyStopped.removeAll { $0.node == peer }
         for queue in mirroredQueues {
@@ -226,10 +231,11 @@ final class Mirrors {
 
     // MARK: Deliveries
 
-    /// Permanently marks as stale the unacknowledged deliveries that this node made in an earlier term as a queue's
-    /// leader. `QueueEntry.oddTerm` is not enough, because that single bit has the same value again two terms later.
+    /// Permanently marks the unacknowledged deliveries as stale that this node made before it lost the leadership of
+    /// their queue. Until now only the `QueueEntry.oddTerm` bit shows that, and it would match again two terms later.
     func disownDeliveries() {
-        // A pass takes several ticks, and may be past the newly stale deliveries already, so another must follow.
+        // A pass over all deliveries takes several ticks. One that is under way may have passed the newly stale
+        // deliveries, so request another.
         guard !isDisowning else {
             mustDisownAgain = true
             return
@@ -261,7 +267,7 @@ final class Mirrors {
     /// and leaders if a review is due.
     func advance() {
         // The cached numbers of queues per node are valid for only one tick.
-        load = nil
+        cachedQueueCounts = nil
         let hasNewMetadata = seenIndex != node.topology.index
         if isRestored, mayDispatchWaiting || hasNewMetadata {
             seenIndex = node.topology.index
@@ -281,7 +287,7 @@ final class Mirrors {
             guard let queue, queue.mayBeMirrored else { continue }
             if let leader = queue.mirrorLeader {
                 changes += leader.changesToRequest(at: time)
-                if leader.isUnsettled { needsAnotherReview = true }
+                if leader.needsLaterReview { needsAnotherReview = true }
             } else if queue.isLocal {
                 changes += initialChanges(for: queue)
             } else if let mirroring = queue.mirroring, mirroring.isMirrored, !member.isUp(mirroring.leader.node) {
@@ -292,12 +298,14 @@ final class Mirrors {
             }
         }
         request(changes, at: time)
-        // A proposal may be lost, so check again after requesting changes too. Keep a review that is already scheduled.
-        if needsAnotherReview || !changes.isEmpty { reviewAt = reviewAt ?? (time + Limits.mirrorReviewNanoseconds) }
+        // Check again after requesting changes too, because a proposal may be lost.
+        let mustCheckAgain = needsAnotherReview || !changes.isEmpty
+        if mustCheckAgain, reviewAt == nil { reviewAt = time + Limits.mirrorReviewNanoseconds }
     }
 
-    /// The change that replaces a queue's failed leader. Nil if the leader does not count as down yet, if no mirror can
-    /// take over, or if the metadata does not say yet whether that mirror lost data in a restart.
+    /// The change that promotes a mirror after a queue's leader has failed. Nil if the leader does not count as down
+    /// yet, or if no mirror can take over. Also nil until the metadata has recorded the start of the mirror's node,
+    /// because that start may have lost its data.
     private func promotion(for queue: Queue, _ mirroring: QueueMirroring, at time: UInt64) -> MirrorChange? {
         guard isDown(mirroring.leader.node, at: time), let newLeader = successor(in: mirroring, of: queue),
             member.metadata.applied.hasStarted(newLeader)
@@ -332,9 +340,8 @@ final class Mirrors {
     /// The changes that give a queue its first mirrors, if its policy wants any.
     private func initialChanges(for queue: Queue) -> [MirrorChange] {
         guard queue.mirrorPolicy != nil, let mirroring = queue.mirroring ?? queue.initialMirroring else { return [] }
-        return placement(of: queue, mirroring).compactMap(upHome).map {
-            MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .added($0))
-        }
+        let newMirrors = placement(of: queue, mirroring).compactMap(upHome)
+        return newMirrors.map { MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .added($0)) }
     }
 
     /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
@@ -400,20 +407,20 @@ final class Mirrors {
     }
 
     /// Chooses up to `count` nodes that hold the fewest queues, preferring lower node numbers in a tie. Adds the new
-    /// mirrors to `load`, so that the queues placed in one tick do not all get the same nodes.
+    /// mirrors to `cachedQueueCounts`, so that the queues placed in one tick do not all get the same nodes.
     private func chooseLeastLoaded(_ count: Int, from candidates: [UInt32]) -> ArraySlice<UInt32> {
-        var queueCounts = load ?? countLoad()
+        var queueCounts = cachedQueueCounts ?? countQueuesByNode()
         let nodesByLoad = candidates.sorted { left, right in
             (queueCounts[left] ?? 0, left) < (queueCounts[right] ?? 0, right)
         }
         let chosenNodes = nodesByLoad.prefix(count)
         for node in chosenNodes { queueCounts[node, default: 0] += 1 }
-        load = queueCounts
+        cachedQueueCounts = queueCounts
         return chosenNodes
     }
 
     /// Counts how many queues each node leads or mirrors, by node number.
-    private func countLoad() -> [UInt32: Int] {
+    private func countQueuesByNode() -> [UInt32: Int] {
         var load: [UInt32: Int] = [:]
         for queue in node.topology.queues.slots {
             guard let queue else { continue }

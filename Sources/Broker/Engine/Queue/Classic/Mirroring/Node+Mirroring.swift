@@ -27,7 +27,7 @@ extension Node {
             else { continue }
             queue.mirroringChanged(to: newMirroring)
         }
-        // The mirrors on the restarted node can be promoted from now on, so check whether any queue needs one.
+        // The mirrors on the restarted node can be promoted from now on, so check whether any queue needs a new leader.
         cluster?.mirrors.scheduleReview()
     }
 
@@ -91,7 +91,7 @@ extension Node {
 
     // MARK: Waiting
 
-    /// The leaders of mirrored queues whose mirrors must have a publish before it is confirmed.
+    /// The `MirrorLeader` of each of these queues whose confirms must wait for its mirrors.
     func mirrorsAwaited(_ queues: [Queue]) -> [MirrorLeader] {
         queues.compactMap { queue in
             guard let leader = queue.mirrorLeader, leader.mustWait else { return nil }

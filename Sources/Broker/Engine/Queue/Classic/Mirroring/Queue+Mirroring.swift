@@ -7,7 +7,7 @@ extension Queue {
     /// queue has members of its own (RabbitMQ, "Classic Queue Mirroring").
     var mayBeMirrored: Bool { !settings.isQuorum && settings.exclusiveOwner == nil && !isDeleted }
 
-    /// The mirroring of a queue that has never had mirrors: its home node is the leader, and there are no mirrors.
+    /// The state that a queue without mirrors starts from when it gets its first ones. Its home node is the leader.
     var initialMirroring: QueueMirroring? { settings.home.map { QueueMirroring(leader: $0, index: id) } }
 
     /// The node that holds the queue's messages.
@@ -48,7 +48,8 @@ extension Queue {
             if let old { node.recordMirrors(of: self, old, new) }
             lead(classic, in: mirrors)
         case (nil, false):
-            // Another node leads, as before. Consumers must move even if the same node leads with a new incarnation.
+            // This node was not the leader and still is not. Its consumers are reattached even if the leader has only
+            // restarted.
             if old?.leader.node != new.leader.node { switchLeader(to: new.leader.node) }
             follow(in: mirrors)
             if old?.leader != new.leader { reattachConsumers() }
@@ -59,7 +60,7 @@ extension Queue {
     func beginMirroring() {
         guard let mirroring, let mirrors = mirrorsOfNode else { return }
         guard let classic else { return follow(in: mirrors) }
-        // Number new messages from this epoch's floor, so that their arrival numbers exceed those of earlier epochs.
+        // Make sure that new messages get higher arrival numbers than any that an earlier leader has given out.
         classic.raiseLastSequence(to: mirroring.arrivalFloor)
         lead(classic, in: mirrors)
     }
@@ -70,7 +71,8 @@ extension Queue {
         guard let mirroring else { return }
         if let leader = classic.mirrorLeader {
             leader.mirroringChanged()
-            guard !mirroring.isMirrored else { return }
+            if mirroring.isMirrored { return }
+            // The last mirror has been removed.
             classic.endLeading(isDone: true)
             node.topology.invalidateRoutes()
         } else if mirroring.isMirrored {
@@ -118,12 +120,12 @@ extension Queue {
     /// the queue; see `isStale`.
     private func markDeliveriesStale(in mirrors: Mirrors) {
         if unackedCount > 0 { mirrors.disownDeliveries() }
-        // `relayedUnacked` also counts stale deliveries.
+        // Stale deliveries are counted in `relayedUnacked`, together with those that other nodes have made.
         relayedUnacked += unackedCount
         unackedCount = 0
         unackedBytes = 0
         unackedPersistentBytes = 0
-        // Flip the term's parity, so that the flag in the existing deliveries no longer matches.
+        // Flip the bit that new deliveries are tagged with, so that `isStale` recognises the existing ones.
         termFlag ^= QueueEntry.oddTerm
     }
 
@@ -147,7 +149,7 @@ extension Queue {
             resume(consumer)
         }
         // Enforcing the length limit and expiry was the old leader's job until now.
-        copy.noteLength()
+        copy.checkLengthLimit()
         if copy.hasExpiring { copy.expiryTimerFired() }
         // Only the old leader knew when the queue was last used, so restart the queue's `x-expires` timer.
         copy.touch()
@@ -183,9 +185,8 @@ extension Queue {
         return true
     }
 
-    /// Called when a leader has accepted a consumer. Makes sure that the consumer is attached to the current leader and
-    /// no other, because the leader may have changed meanwhile. A consumer that came over a relay is skipped, because
-    /// its client's node moves it.
+    /// Called when a consumer has been accepted. The queue's leader may have changed meanwhile, so this attaches the
+    /// consumer to the current leader only. A consumer of another node's client is skipped, because that node moves it.
     func accepted(_ consumer: Consumer) {
         guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
             return
@@ -221,8 +222,8 @@ extension ClassicQueue {
 }
 
 extension Channel {
-    /// Cancels a consumer on every other node that it is attached to, except for `home`. The consumer stays in that
-    /// relay channel's `leaving` table, because deliveries may arrive until the node confirms the cancellation.
+    /// Cancels a consumer on every other node that it is attached to, except for the node `home`. Deliveries may arrive
+    /// until a node confirms the cancellation, so the consumer is kept in the relay channel's `leaving` table.
     func detach(_ consumer: Consumer, exceptFrom home: UInt32?) {
         for relay in connection.sortedRelays where relay.home != home {
             guard let relayChannel = relay.existingChannel(for: reference),

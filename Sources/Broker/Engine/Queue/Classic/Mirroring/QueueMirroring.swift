@@ -17,13 +17,13 @@ struct QueueMirroring: Hashable, Sendable {
     /// The mirrors that lack messages, oldest first.
     var unsynchronised: [JoiningMirror] = []
 
-    /// The position of the epoch within an arrival number (see `QueueEntry.sequence`); the bits below it count
-    /// messages. This keeps the sequences of a queue's messages unique even across leaders.
+    /// An arrival number (see `QueueEntry.sequence`) holds the epoch from this bit upwards, and counts messages in the
+    /// bits below. So two leaders never give out the same number.
     static let epochShift: UInt64 = 40
     /// A decoded epoch with more bits than this is malformed.
     private static let epochBits: UInt64 = 22
 
-    /// The first epoch of a queue.
+    /// Creates the state for a queue in its first epoch.
     init(leader: QueueHome, index: UInt64, inSync: [QueueHome] = []) {
         self.leader = leader
         epoch = 1
@@ -31,7 +31,6 @@ struct QueueMirroring: Hashable, Sendable {
         self.inSync = inSync.filter { $0.node != leader.node }
     }
 
-    /// Whether the queue has any mirrors.
     var isMirrored: Bool { !inSync.isEmpty || !unsynchronised.isEmpty }
 
     /// All mirrors, those in sync first.
@@ -40,8 +39,9 @@ struct QueueMirroring: Hashable, Sendable {
     func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
     func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
 
-    /// The number above which this epoch's arrival numbers start: the epoch, shifted into the high bits. These bits
-    /// hold at most 16,383, so leaders of later epochs simply continue from the last arrival number that they know.
+    /// The arrival numbers of this epoch start above this value, which is the epoch shifted into the high bits. There
+    /// is room only for epochs up to 16,383. In later epochs a leader continues from the last arrival number that it
+    /// knows.
     var arrivalFloor: UInt64 {
         let highestEpoch = QueueEntry.arrival(of: .max) >> Self.epochShift
         return min(epoch, highestEpoch) << Self.epochShift
@@ -65,7 +65,8 @@ struct QueueMirroring: Hashable, Sendable {
         case .promoted(let home):
             if !isInSync(home.node) {
                 guard mayLoseMessages, isMirror(home.node) else { return false }
-                // The other mirrors may have messages that the new leader lacks, or lack some that it has.
+                // The other mirrors were in sync with the old leader, so their copies may differ from that of the new
+                // one.
                 inSync = []
             }
             beginEpoch(ledBy: home, at: index)
@@ -112,8 +113,10 @@ struct QueueMirroring: Hashable, Sendable {
         if hasLostMessages, let oldestMirror = inSync.first {
             // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
             // current incarnation.
-            let currentIncarnation = isDurable ? up.first { $0.node == oldestMirror.node } : nil
-            return currentIncarnation ?? oldestMirror
+            if isDurable, let restartedMirror = up.first(where: { $0.node == oldestMirror.node }) {
+                return restartedMirror
+            }
+            return oldestMirror
         }
         // The restarted node leads again with whatever is on its disk. A transient queue has nothing there.
         return isDurable ? restartedNode : nil

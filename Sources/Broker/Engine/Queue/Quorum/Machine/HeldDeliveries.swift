@@ -39,13 +39,12 @@ struct HeldDeliveries: ~Copyable {
         return entryBytes + blocks.capacity * MemoryLayout<Block>.stride
     }
 
-    /// Adds a delivery whose sequence is higher than all before.
+    /// Adds a delivery. Its sequence must be higher than that of every delivery added so far.
     @inline(__always)
     mutating func append(_ entry: QuorumEntry, _ sequence: UInt64) {
         let blockNumber = sequence >> Self.shift
-        let fitsLastBlock =
-            !blocks.isEmpty && blocks[blocks.count &- 1].number == blockNumber
-            && blocks[blocks.count &- 1].entries != nil
+        let belongsInLastBlock = !blocks.isEmpty && blocks[blocks.count &- 1].number == blockNumber
+        let fitsLastBlock = belongsInLastBlock && blocks[blocks.count &- 1].entries != nil
         if !fitsLastBlock { addBlock(blockNumber) }
         let slot = Int(sequence & UInt64(Self.slotCount - 1))
         let lastIndex = blocks.count &- 1
@@ -70,7 +69,7 @@ struct HeldDeliveries: ~Copyable {
         return entry
     }
 
-    /// The delivery with the lowest sequence that is not below the given one.
+    /// The first delivery whose sequence is at least `sequence`.
     func first(from sequence: UInt64) -> (sequence: UInt64, entry: QuorumEntry)? {
         guard let (blockIndex, slot) = find(from: sequence, through: .max),
             let entry = blocks[blockIndex].entries?[slot]

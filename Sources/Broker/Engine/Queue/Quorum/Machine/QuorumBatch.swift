@@ -11,12 +11,12 @@ internal import WarrenBasics
 ///     32  time             8 bytes    milliseconds, written by the leader before it proposes
 ///     40  commands
 ///
-/// Every command begins with four fields: kind (1 byte), flags (1), `small` (2) and `size` (4). Its data follows. The
-/// numbers in parentheses are sizes in bytes.
+/// Every command begins with four fields: kind (1 byte), flags (1), tag length (2, used only by `attach`) and `size`
+/// (4). Its data follows. The numbers in parentheses are sizes in bytes.
 ///
 ///     command            `size` holds       data
 ///     enqueue            message size       lifetime in milliseconds (8, only with the flag `expires`), message
-///     attach             prefetch           consumer (8), priority (4), tag (`small` bytes)
+///     attach             prefetch           consumer (8), priority (4), tag
 ///     detach, end                           consumer (8), last sequence that reached the client (8, only with the
 ///                                           flag `delivered`)
 ///     settle             number of ranges   consumer (8), then for each range its first sequence (8) and count (4)
@@ -105,7 +105,6 @@ struct QuorumBatch {
     static func ofLeader() -> QuorumBatch { QuorumBatch(node: 0, incarnation: 0, first: 1, floor: 1) }
 
     var isEmpty: Bool { count == 0 }
-    /// The current size of the batch, in bytes.
     var byteCount: Int { bytes.count }
 
     /// Writes the number of commands into the header, and returns the complete batch. The leader writes the time later.
@@ -126,7 +125,7 @@ struct QuorumBatch {
 
     // MARK: Commands
 
-    /// Appends a command; returns the size of the batch in bytes.
+    /// Lets `write` append a command, and returns the new size of the batch in bytes.
     @inline(__always)
     mutating func add(_ write: (inout QuorumBatch) -> Void) -> Int {
         write(&self)
@@ -138,7 +137,9 @@ struct QuorumBatch {
     mutating func enqueue(
         _ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil, needsRoom: Bool = false
     ) {
-        var flags = (isPersistent ? Flags.persistent : 0) | (lifetime == nil ? 0 : Flags.expires)
+        var flags: UInt8 = 0
+        if isPersistent { flags |= Flags.persistent }
+        if lifetime != nil { flags |= Flags.expires }
         if needsRoom { flags |= Flags.needsRoom }
         begin(.enqueue, flags: flags, size: UInt32(truncatingIfNeeded: message.count))
         if let lifetime { bytes.appendNumber(lifetime) }
@@ -151,8 +152,10 @@ struct QuorumBatch {
         isAutomaticAck: Bool = false, priority: Int32 = 0
     ) {
         let tag = tag.prefix(255)
-        let flags = (isExclusive ? Flags.exclusive : 0) | (isAutomaticAck ? Flags.automaticAck : 0)
-        begin(.attach, flags: flags, small: UInt16(tag.count), size: prefetch)
+        var flags: UInt8 = 0
+        if isExclusive { flags |= Flags.exclusive }
+        if isAutomaticAck { flags |= Flags.automaticAck }
+        begin(.attach, flags: flags, tagBytes: UInt16(tag.count), size: prefetch)
         bytes.appendNumber(consumer)
         bytes.appendNumber(priority)
         bytes.append(contentsOf: tag)
@@ -190,7 +193,8 @@ struct QuorumBatch {
         write(ranges, of: consumer)
     }
 
-    /// Appends ranges of a consumer's sequences to the command that has just begun.
+    /// Writes the data of the `settle` or `prepare` command that `begin` has just started: a consumer and ranges of its
+    /// sequences.
     mutating func write(_ ranges: some Collection<ClosedRange<UInt64>>, of consumer: UInt64) {
         // The last four bytes are the command's size field, which is filled in below with the number of ranges.
         let sizeFieldOffset = bytes.count - 4
@@ -214,7 +218,10 @@ struct QuorumBatch {
     /// `isKnown`, the command fails instead of recreating a removed pseudo-consumer, because the new one would reuse
     /// the same sequences for other deliveries.
     mutating func get(_ consumer: UInt64, isAutomaticAck: Bool, isKnown: Bool = false) {
-        begin(.get, flags: (isAutomaticAck ? Flags.automaticAck : 0) | (isKnown ? Flags.known : 0))
+        var flags: UInt8 = 0
+        if isAutomaticAck { flags |= Flags.automaticAck }
+        if isKnown { flags |= Flags.known }
+        begin(.get, flags: flags)
         bytes.appendNumber(consumer)
     }
 
@@ -224,11 +231,15 @@ struct QuorumBatch {
     /// Asks whether the queue may be deleted under the conditions `if-unused` and `if-empty`. The command itself
     /// deletes nothing.
     mutating func deleteIf(unused: Bool, empty: Bool) {
-        begin(.deleteIf, flags: (unused ? Flags.ifUnused : 0) | (empty ? Flags.ifEmpty : 0))
+        var flags: UInt8 = 0
+        if unused { flags |= Flags.ifUnused }
+        if empty { flags |= Flags.ifEmpty }
+        begin(.deleteIf, flags: flags)
     }
 
     /// Ends the consumers of a node's given incarnation and of all earlier ones. Only the leader sends this command.
     mutating func nodeDown(_ node: UInt32, incarnation: UInt64) {
+        // This command keeps the node's number in the header's size field.
         begin(.nodeDown, flags: Flags.failure, size: node)
         bytes.appendNumber(incarnation)
     }
@@ -257,16 +268,16 @@ struct QuorumBatch {
         bytes.overwrite(number, at: offset)
     }
 
-    /// Starts a command by writing its 8-byte header. The meaning of `small` and `size` depends on the kind.
-    mutating func begin(_ kind: Kind, flags: UInt8 = 0, small: UInt16 = 0, size: UInt32 = 0) {
+    /// Starts a command by writing its 8-byte header. Depending on the kind, `size` is a number of bytes, a number of
+    /// ranges, a prefetch limit or a node.
+    mutating func begin(_ kind: Kind, flags: UInt8 = 0, tagBytes: UInt16 = 0, size: UInt32 = 0) {
         count += 1
         // One little-endian number holds the four fields, which have 1, 1, 2 and 4 bytes.
-        let header = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(small) << 16 | UInt64(size) << 32
+        let header = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(tagBytes) << 16 | UInt64(size) << 32
         bytes.appendNumber(header)
     }
 }
 
-/// How deliveries are settled.
 enum QuorumSettlement: UInt8 {
     case ack = 0
     /// Returned to the queue.

@@ -9,17 +9,18 @@ struct QuorumBatchHeader {
     let floor: UInt64
     let time: UInt64
 
-    /// The number that follows the last command's.
+    /// One more than the number of the batch's last command.
     var end: UInt64 { first + UInt64(count) }
 
     /// Nil if the bytes are malformed.
     init?(_ batch: UnsafeRawBufferPointer) {
         var reader = ByteReader(batch)
         // Offsets in a batch are stored in 32 bits.
-        guard batch.count <= Int(UInt32.max), let node = reader.uint32(), let count = reader.uint32(),
-            let incarnation = reader.uint64(), let first = reader.uint64(), let floor = reader.uint64(),
-            let time = reader.uint64(), first >= 1, first < QuorumBatch.numberLimit
+        guard batch.count <= Int(UInt32.max) else { return nil }
+        guard let node = reader.uint32(), let count = reader.uint32(), let incarnation = reader.uint64(),
+            let first = reader.uint64(), let floor = reader.uint64(), let time = reader.uint64()
         else { return nil }
+        guard first >= 1, first < QuorumBatch.numberLimit else { return nil }
         self.node = node
         self.count = count
         self.incarnation = incarnation
@@ -37,8 +38,9 @@ struct QuorumCommand {
 
     let kind: QuorumBatch.Kind
     let flags: UInt8
-    /// The meaning of `small` and `size` depends on the kind; see the table of commands in `QuorumBatch`.
-    let small: UInt16
+    /// For `attach`, the length of the consumer tag.
+    let tagBytes: UInt16
+    /// The meaning of this field depends on the kind; see the table of commands in `QuorumBatch`.
     let size: UInt32
     /// The offset in the batch and the size of the command's data, which follows its 8-byte header.
     let offset: Int
@@ -46,29 +48,32 @@ struct QuorumCommand {
 
     /// The offset in the batch at which the next command begins.
     var end: Int { offset + byteCount }
+    /// For `settle` and `prepare`, the number of ranges of sequences.
+    @inline(__always)
+    var rangeCount: Int { Int(size) }
 
     /// Reads the command at an offset; nil if it is malformed or incomplete.
     @inline(__always)
     init?(_ batch: UnsafeRawBufferPointer, at commandOffset: Int) {
         var reader = ByteReader(batch, at: commandOffset)
         guard let rawKind = reader.uint8(), let kind = QuorumBatch.Kind(rawValue: rawKind), let flags = reader.uint8(),
-            let small = reader.uint16(), let size = reader.uint32()
+            let tagBytes = reader.uint16(), let size = reader.uint32()
         else { return nil }
         self.kind = kind
         self.flags = flags
-        self.small = small
+        self.tagBytes = tagBytes
         self.size = size
         offset = commandOffset + QuorumBatch.commandBytes
-        byteCount = Self.dataBytes(of: kind, flags: flags, small: small, size: size)
+        byteCount = Self.dataBytes(of: kind, flags: flags, tagBytes: tagBytes, size: size)
         guard batch.count - offset >= byteCount else { return nil }
     }
 
     /// The size of a command's data. It follows the table of commands in the documentation of `QuorumBatch`.
     @inline(__always)
-    private static func dataBytes(of kind: QuorumBatch.Kind, flags: UInt8, small: UInt16, size: UInt32) -> Int {
+    private static func dataBytes(of kind: QuorumBatch.Kind, flags: UInt8, tagBytes: UInt16, size: UInt32) -> Int {
         switch kind {
         case .enqueue: Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? numberBytes : 0)
-        case .attach: numberBytes + priorityBytes + Int(small)
+        case .attach: numberBytes + priorityBytes + Int(tagBytes)
         case .detach, .end: flags & QuorumBatch.Flags.delivered != 0 ? 2 * numberBytes : numberBytes
         case .get, .nodeDown, .deadLettersTaken: numberBytes
         case .settle: numberBytes + Int(size) * QuorumBatch.rangeBytes
@@ -84,6 +89,10 @@ struct QuorumCommand {
     @inline(__always)
     func number(_ batch: UnsafeRawBufferPointer) -> UInt64 { batch.dropFirst(offset).firstNumber ?? 0 }
 
+    /// The consumer that the command names. Only `attach`, `detach`, `end`, `settle`, `get` and `prepare` have one.
+    @inline(__always)
+    func consumerID(_ batch: UnsafeRawBufferPointer) -> UInt64 { number(batch) }
+
     /// A reader for the command's data after its first field and `bytes` further bytes. `init` has checked that the
     /// data is complete.
     @inline(__always)
@@ -95,13 +104,12 @@ struct QuorumCommand {
     func priorityAndTag(_ batch: UnsafeRawBufferPointer) -> (priority: Int32, tag: [UInt8]) {
         var reader = laterFields(batch)
         let priority = Int32(bitPattern: reader.uint32() ?? 0)
-        let tagBytes = Int(small)
-        return (priority, Array(reader.rest.prefix(tagBytes)))
+        return (priority, Array(reader.rest.prefix(Int(tagBytes))))
     }
 
-    /// The transaction number of a `prepare`, which follows its `size` ranges.
+    /// The transaction number of a `prepare`, which follows its ranges.
     func transaction(_ batch: UnsafeRawBufferPointer) -> UInt64 {
-        laterFields(batch, skipping: Int(size) * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
+        laterFields(batch, skipping: rangeCount * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
     }
 
     /// For `detach` and `end`: the sequence of the last delivery that reached the client. Logs of earlier versions do
@@ -152,12 +160,10 @@ struct QuorumCommand {
             guard !ofLeader, let shape = MessageRecord.shape(journaled: message(batch)) else { return false }
             return !shape.isChunked
         case .attach:
-            let consumerTagBytes = small
-            let isTagShortString = consumerTagBytes <= 255
+            let isTagShortString = tagBytes <= 255
             return !ofLeader && isTagShortString
         case .settle:
             guard !ofLeader, QuorumSettlement(rawValue: flags) != nil else { return false }
-            let rangeCount = Int(size)
             for index in 0..<rangeCount where range(batch, index) == nil { return false }
             return true
         case .detach, .end, .get, .purge, .deleteIf, .abort: return !ofLeader

@@ -16,9 +16,8 @@ final class QuorumConsumer: Ranked {
     let isForGets: Bool
 
     @exclusivity(unchecked) var isCancelled = false
-    /// Whether it is in the rotation of consumers that can take a delivery.
+    /// Whether the consumer is in `QuorumMachine.rotation`.
     @exclusivity(unchecked) var isInRotation = false
-    /// The sequence of its next delivery.
     @exclusivity(unchecked) var nextSequence: UInt64 = 1
     @exclusivity(unchecked) var held = HeldDeliveries()
 
@@ -44,7 +43,7 @@ final class QuorumConsumer: Ranked {
     var hasCredit: Bool { prefetch == 0 || held.count < Int(prefetch) }
 }
 
-/// The result of resending a consumer's unacknowledged deliveries: whether all of them were sent.
+/// The result of `QuorumMachine.redeliver`, which resends a consumer's unacknowledged deliveries.
 enum Redelivery {
     /// The consumer does not exist: its deliveries have been requeued.
     case unknown
@@ -53,7 +52,7 @@ enum Redelivery {
     case whole
 }
 
-/// Why a delivery comes back.
+/// Why an unacknowledged delivery is requeued. Only `client` counts towards the delivery limit.
 enum QuorumReturn {
     /// The client has requeued it, or has ended without settling it.
     case client

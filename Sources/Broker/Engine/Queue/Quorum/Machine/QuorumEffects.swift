@@ -30,7 +30,7 @@ struct QuorumEffects {
     struct Answer: Hashable {
         let place: Place
         let kind: QuorumAnswer
-        /// Two values, whose meaning depends on the kind.
+        /// The numbers that come with the answer. Each case of `QuorumAnswer` says what they mean.
         let value: UInt64
         let second: UInt64
     }
@@ -45,7 +45,7 @@ struct QuorumEffects {
     /// Consumers that the queue has ended because their node was considered down. If the node is in fact alive, it must
     /// be told.
     private(set) var ended: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
-    /// The batches that contain the messages.
+    /// The log batches that contain the bytes of the messages in `deliveries`.
     private(set) var batches: [[UInt8]] = []
     /// The `QuorumBatchTable` slot of the last element of `batches`, so that consecutive deliveries can share it.
     private var lastSlot: UInt32?
@@ -116,7 +116,8 @@ struct QuorumEffects {
     /// releases it first. Returns the message's location there.
     @inline(__always)
     private mutating func retainMessage(of entry: QuorumEntry, in table: borrowing QuorumBatchTable) -> Message {
-        if lastSlot != entry.batch {
+        let isSameBatchAsLast = lastSlot == entry.batch
+        if !isSameBatchAsLast {
             lastSlot = entry.batch
             batches.append(table.bytes(entry.batch))
         }
@@ -125,7 +126,7 @@ struct QuorumEffects {
     }
 }
 
-/// The answer to a command.
+/// The answer to a command. It comes with up to two numbers, called its values; see `QuorumEffects.Answer`.
 enum QuorumAnswer: UInt8 {
     /// The consumer has been added.
     case attached = 1
@@ -145,8 +146,8 @@ enum QuorumAnswer: UInt8 {
     case notEmpty
     /// The queue must not be deleted because it has consumers. The value is their number.
     case inUse
-    /// The command was applied, but since then the leader has considered the node down: the answer is lost, and the
-    /// consumer is gone.
+    /// The command was applied, but the leader has since considered the sending node down. The queue has therefore
+    /// discarded the answer and ended that node's consumers.
     case forgotten
     /// The queue has reserved the deliveries that a transaction will settle. The value is the number of requested
     /// deliveries that the consumer no longer held.

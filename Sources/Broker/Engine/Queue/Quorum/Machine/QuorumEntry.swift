@@ -1,6 +1,7 @@
 /// A message in a quorum queue: where its bytes are, and its state.
 struct QuorumEntry: BitwiseCopyable {
-    /// The batch's slot in the machine's table, and the offset of the message in the batch.
+    /// The message's bytes stay in the log batch that brought them. `batch` is that batch's slot in `QuorumBatchTable`,
+    /// and `offset` is where the message begins in it.
     let batch: UInt32
     let offset: UInt32
     let byteCount: UInt32
@@ -17,7 +18,7 @@ struct QuorumEntry: BitwiseCopyable {
     /// The eight bits of `flags` from this position upwards hold a dead letter's `QuorumDropReason`.
     private static let reasonShift: UInt32 = 8
 
-    /// The same message as a dead letter: it says why it was dropped and does not expire again.
+    /// Returns the entry for this message as a dead letter, which records `reason` and never expires.
     func dropped(_ reason: QuorumDropReason) -> QuorumEntry {
         QuorumEntry(
             batch: batch, offset: offset, byteCount: byteCount, bodyBytes: bodyBytes, expiry: Self.never,
@@ -64,7 +65,6 @@ struct QuorumBatchTable: ~Copyable {
     /// Reserves a slot, with one reference, for a batch whose bytes `fill` provides later.
     mutating func addEmpty() -> UInt32 { add([]) }
 
-    /// Sets the bytes of a batch that was added without them.
     mutating func fill(_ slot: UInt32, with bytes: [UInt8]) {
         heldBytes += bytes.count
         slots[Int(slot)].bytes = bytes

@@ -21,17 +21,16 @@ struct QuorumLimits: Hashable {
     var keepsDeadLetters = false
     /// Whether only one consumer at a time gets deliveries. It never changes.
     var hasSingleActiveConsumer = false
-    /// The index up to which the leader that chose these limits had applied the cluster's metadata; 0 on a single node.
-    /// It stops a later leader with older metadata from restoring outdated limits.
+    /// The metadata index that the leader had applied when it proposed these limits; 0 on a single node. Limits with a
+    /// lower index are ignored, so that a leader with older metadata cannot restore outdated limits.
     var metadataIndex: UInt64 = 0
 
-    /// Whether the limits are not final yet. Until they are, no message is dropped because of the length limit or the
-    /// delivery limit.
+    /// True while the leader does not know for certain which policy applies. Meanwhile no message is dropped because of
+    /// the length limit or the delivery limit.
     var isSuspended = false
 
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
 
-    /// Whether a queue of this length is over a limit.
     func isOver(count: Int, bytes: Int) -> Bool {
         if let maxLength, count > maxLength { return true }
         if let maxBytes, bytes > maxBytes { return true }
@@ -44,21 +43,21 @@ extension QuorumLimits {
     ///
     ///     0   flags            2 bytes    which optional limits are set, and the Boolean settings
     ///     2   metadata index   6 bytes
-    ///     8   numbers          8 bytes each, in the order of `numbers`; 0 if not set
+    ///     8   numbers          8 bytes each, in the order of `optionalLimits`; 0 if not set
     static let byteCount = 40
     private static let flagBits: UInt64 = 16
     /// The lowest flag value that this version does not know. Encoded limits with this flag or a higher one are
     /// rejected.
     private static let firstUnknownFlag: UInt16 = 1024
     /// The optional limits in the order of their encoding, each with the flag that says that it is set.
-    private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
+    private static var optionalLimits: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
         [(1, \.encodedMaxLength), (2, \.encodedMaxBytes), (4, \.messageTTL), (8, \.encodedDeliveryLimit)]
     }
     /// The Boolean settings and their flags.
     ///
     /// Until version 0.1 `deadLetters` had the flag 32. That flag must now be ignored, because messages that were
     /// dropped while it was set were dead-lettered immediately.
-    private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
+    private static var booleanSettings: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
         [
             (16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters),
             (512, \.isSuspended),
@@ -83,10 +82,12 @@ extension QuorumLimits {
     /// Encodes the limits for batches and snapshots, little-endian.
     func append(to bytes: inout [UInt8]) {
         var flags: UInt64 = 0
-        for (flag, path) in Self.switches where self[keyPath: path] { flags |= flag }
-        for (flag, path) in Self.numbers where self[keyPath: path] != nil { flags |= flag }
-        bytes.appendNumber(flags | metadataIndex << Self.flagBits)
-        for (_, path) in Self.numbers { bytes.appendNumber(self[keyPath: path] ?? 0) }
+        for (flag, path) in Self.booleanSettings where self[keyPath: path] { flags |= flag }
+        for (flag, path) in Self.optionalLimits where self[keyPath: path] != nil { flags |= flag }
+        // The flags take the low 2 bytes of one number, and the metadata index takes the other 6.
+        let flagsAndIndex = flags | (metadataIndex << Self.flagBits)
+        bytes.appendNumber(flagsAndIndex)
+        for (_, path) in Self.optionalLimits { bytes.appendNumber(self[keyPath: path] ?? 0) }
     }
 
     /// Decodes what `append(to:)` wrote. Returns nil if the size is wrong or a flag is unknown.
@@ -96,11 +97,11 @@ extension QuorumLimits {
             UInt16(truncatingIfNeeded: flagsAndIndex) < Self.firstUnknownFlag
         else { return nil }
         metadataIndex = flagsAndIndex >> Self.flagBits
-        for (flag, path) in Self.numbers {
+        for (flag, path) in Self.optionalLimits {
             let number = reader.uint64()
             if flagsAndIndex & flag != 0 { self[keyPath: path] = number }
         }
-        for (flag, path) in Self.switches { self[keyPath: path] = flagsAndIndex & flag != 0 }
+        for (flag, path) in Self.booleanSettings { self[keyPath: path] = flagsAndIndex & flag != 0 }
     }
 }
 

@@ -6,7 +6,8 @@ extension QuorumMachine {
             guard let header = QuorumBatchHeader(bytes), header.isFollowedByCommands(bytes) else { return false }
             effects.begin()
             if header.time > now { now = header.time }
-            // Messages are not copied out of the batch. Each one retains it, so it outlives the `release` below.
+            // Messages are not copied out of the batch. Each enqueued message retains the batch, so the `release` below
+            // frees it only if it holds none.
             let slot = batches.add(batch)
             if hasExpiring { dropExpired() }
             let isFromLeader = header.node == 0
@@ -53,8 +54,8 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, effects: inout QuorumEffects
     ) {
         let lastIncarnation = command.number(bytes)
-        // In a `nodeDown` command, the size field holds the node's number.
-        guard let origin = origin(command.size), origin.incarnation <= lastIncarnation else { return }
+        let downNode = command.size  // A `nodeDown` command keeps the node's number in this field.
+        guard let origin = origin(downNode), origin.incarnation <= lastIncarnation else { return }
         effects.end(origin.consumers)
         // Deliveries that come back because of a failure do not count towards the delivery limit. Only logs of earlier
         // versions lack this flag.
@@ -74,6 +75,7 @@ extension QuorumMachine {
     private mutating func applyNodeCommands(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, slot: UInt32, effects: inout QuorumEffects
     ) {
+        // Even a batch that is skipped advances the clock, so deliver and drop messages in every case.
         guard let origin = registerSender(of: header, effects: &effects) else { return serve(effects: &effects) }
         defer { serve(effects: &effects) }
         guard header.first <= origin.next else {
@@ -107,8 +109,8 @@ extension QuorumMachine {
     /// Tells a node the number of its last applied command, if there is one. This confirms all earlier commands too.
     private func confirmAppliedCommands(of origin: QuorumOrigin, effects: inout QuorumEffects) {
         guard origin.next > 1 else { return }
-        effects.confirm(
-            QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: origin.next - 1))
+        let lastApplied = origin.next - 1
+        effects.confirm(QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: lastApplied))
     }
 
     /// Applies one new command of a node, and then delivers or drops messages as needed.
@@ -127,15 +129,17 @@ extension QuorumMachine {
         case .settle: settle(command, bytes, of: origin)
         case .attach: attach(command, bytes, number, of: origin, effects: &effects)
         case .detach:
-            if let consumer = origin.consumer(command.number(bytes)) {
+            if let consumer = origin.consumer(command.consumerID(bytes)) {
                 detach(consumer, delivered: command.lastDelivered(bytes))
             }
         case .end:
-            if let consumer = origin.remove(command.number(bytes)) {
+            if let consumer = origin.remove(command.consumerID(bytes)) {
                 end(consumer, delivered: command.lastDelivered(bytes))
             }
         case .get: get(command, bytes, number, of: origin, effects: &effects)
-        case .purge: answer(number, of: origin, .purged, UInt64(purge()), effects: &effects)
+        case .purge:
+            let purgedCount = purge()
+            answer(number, of: origin, .purged, UInt64(purgedCount), effects: &effects)
         case .deleteIf: answerDeleteIf(command, number, of: origin, effects: &effects)
         case .prepare: prepare(command, bytes, number, of: origin, effects: &effects)
         case .abort: if let name = PreparedName(bytes.dropFirst(command.offset)) { abort(name, of: origin) }
@@ -182,11 +186,10 @@ extension QuorumMachine {
                 return emitAnswer(number, of: origin, .forgotten, 0, 0, effects: &effects)
             }
             emitAnswer(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
-            // The delivery of a `get` may have been lost with its answer, so send it again if the consumer still holds
-            // it. The answer's value is the delivery's sequence.
-            if kind == .got, let consumer = origin.consumer(command.number(bytes)),
-                let delivery = consumer.held.first(from: storedAnswer.value), delivery.sequence == storedAnswer.value
-            {
+            // The delivery of a `get` may have been lost with its answer, so resend it if it is still unacknowledged.
+            guard kind == .got, let consumer = origin.consumer(command.consumerID(bytes)) else { return }
+            let deliveredSequence = storedAnswer.value
+            if let delivery = consumer.held.first(from: deliveredSequence), delivery.sequence == deliveredSequence {
                 effects.deliver(delivery.entry, in: batches, to: consumer, delivery.sequence)
             }
         // These commands have no answer to repeat. A refused publish is reported again with every confirm.
@@ -228,7 +231,8 @@ extension QuorumMachine {
     private mutating func expiry(of command: QuorumCommand, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
         let hasOwnTTL = command.flags & QuorumBatch.Flags.expires != 0
         guard limits.messageTTL != nil || hasOwnTTL else { return QuorumEntry.never }
-        return expiry(lifetime: hasOwnTTL ? command.number(bytes) : nil)
+        let ownLifetime = hasOwnTTL ? command.number(bytes) : nil
+        return expiry(lifetime: ownLifetime)
     }
 
     /// When a message that arrives now expires, under the shorter of the queue's TTL and the message's own, in
@@ -246,7 +250,9 @@ extension QuorumMachine {
     /// there were.
     private mutating func purge() -> Int {
         let count = readyCount + keptCount
-        deadLettersTaken(upTo: deadLettersTaken + UInt64(keptCount))
+        // Free the dead letters by treating them as if they had reached their targets.
+        let lastKeptDeadLetter = deadLettersTaken + UInt64(keptCount)
+        deadLettersTaken(upTo: lastKeptDeadLetter)
         while let entry = removeHead() { release(entry) }
         return count
     }
@@ -255,9 +261,11 @@ extension QuorumMachine {
     private func answerDeleteIf(
         _ command: QuorumCommand, _ number: UInt64, of origin: QuorumOrigin, effects: inout QuorumEffects
     ) {
-        if command.flags & QuorumBatch.Flags.ifUnused != 0, consumerCount > 0 {
+        let mustBeUnused = command.flags & QuorumBatch.Flags.ifUnused != 0
+        let mustBeEmpty = command.flags & QuorumBatch.Flags.ifEmpty != 0
+        if mustBeUnused, consumerCount > 0 {
             answer(number, of: origin, .inUse, UInt64(consumerCount), effects: &effects)
-        } else if command.flags & QuorumBatch.Flags.ifEmpty != 0, readyCount > 0 {
+        } else if mustBeEmpty, readyCount > 0 {
             answer(number, of: origin, .notEmpty, UInt64(readyCount), effects: &effects)
         } else {
             answer(number, of: origin, .mayDelete, UInt64(readyCount), effects: &effects)

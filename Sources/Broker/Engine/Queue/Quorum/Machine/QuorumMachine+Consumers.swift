@@ -64,12 +64,13 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
-        let id = command.number(bytes)
+        let id = command.consumerID(bytes)
         let existingConsumer = origin.consumer(id)
         if let existingConsumer, !existingConsumer.isForGets {
             return answer(number, of: origin, .consumerExists, effects: &effects)
         }
-        // The node expects a pseudo-consumer that the queue may have ended. A new one would reuse its sequences.
+        // If the queue has ended a pseudo-consumer that the node still uses, do not recreate it. The new one would
+        // number its deliveries from 1 again, and the node would confuse them with the old ones.
         let mustExist = command.flags & QuorumBatch.Flags.known != 0
         if mustExist, existingConsumer == nil {
             return answer(number, of: origin, .forgotten, effects: &effects)
@@ -117,17 +118,17 @@ extension QuorumMachine {
 
     // MARK: Settlements
 
-    /// Applies a `settle` command, which has `size` ranges of sequences. Sequences that the consumer no longer holds
-    /// are skipped. The consumer may have credit again afterwards, so it returns to the rotation.
+    /// Applies a `settle` command. Sequences that the consumer no longer holds are skipped. The consumer may have
+    /// credit again afterwards, so it returns to the rotation.
     mutating func settle(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin
     ) {
-        guard let consumer = origin.consumer(command.number(bytes)),
+        guard let consumer = origin.consumer(command.consumerID(bytes)),
             let how = QuorumSettlement(rawValue: command.flags)
         else { return }
         // As in RabbitMQ, requeued messages go to the back of a queue that has no delivery limit.
         let toEnd = limits.deliveryLimit == nil
-        for index in 0..<Int(command.size) {
+        for index in 0..<command.rangeCount {
             guard let range = command.range(bytes, index) else { continue }
             var next = range.lowerBound
             while let entry = consumer.held.popFirst(from: &next, through: range.upperBound) {
@@ -160,7 +161,7 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
-        let id = command.number(bytes)
+        let id = command.consumerID(bytes)
         let isExclusive = command.flags & QuorumBatch.Flags.exclusive != 0
         guard origin.consumer(id) == nil else {
             return answer(number, of: origin, .consumerExists, effects: &effects)
@@ -170,8 +171,9 @@ extension QuorumMachine {
             return answer(number, of: origin, .inExclusiveUse, effects: &effects)
         }
         let (priority, tag) = command.priorityAndTag(bytes)
+        let prefetch = command.size  // An `attach` command keeps the prefetch limit in this field.
         let consumer = QuorumConsumer(
-            node: origin.node, incarnation: origin.incarnation, id: id, tag: tag, prefetch: command.size,
+            node: origin.node, incarnation: origin.incarnation, id: id, tag: tag, prefetch: prefetch,
             isExclusive: isExclusive,
             isAutomaticAck: command.flags & QuorumBatch.Flags.automaticAck != 0,
             priority: priority)
@@ -223,7 +225,9 @@ extension QuorumMachine {
     /// client. `.max` means that all of them did.
     mutating func detach(_ consumer: QuorumConsumer, delivered lastDelivered: UInt64) {
         cancel(consumer)
-        if lastDelivered < .max { takeBack(from: consumer, after: lastDelivered, delivered: lastDelivered, .client) }
+        let haveAllReachedClient = lastDelivered == .max
+        if haveAllReachedClient { return }
+        takeBack(from: consumer, after: lastDelivered, delivered: lastDelivered, .client)
     }
 
     /// Stops deliveries to a consumer and requeues all its unacknowledged messages. Only those up to sequence
@@ -235,8 +239,8 @@ extension QuorumMachine {
         takeBack(from: consumer, after: 0, delivered: lastDelivered, cause)
     }
 
-    /// Requeues the deliveries after `sequence` that a consumer holds. Those up to `lastDelivered` come back for the
-    /// given `cause`. Later ones never reached the client, so they count as lost.
+    /// Requeues the deliveries after `sequence` that a consumer holds. Those up to `lastDelivered` reached the client,
+    /// and are requeued with the given `cause`. Later ones are requeued as `.lost`.
     private mutating func takeBack(
         from consumer: QuorumConsumer, after sequence: UInt64, delivered lastDelivered: UInt64, _ cause: QuorumReturn
     ) {

@@ -31,7 +31,6 @@ extension QuorumMachine {
         return listed
     }
 
-    /// Whether an exclusive consumer has the queue.
     var hasExclusiveConsumer: Bool { exclusiveCount > 0 }
 
     /// The number that the next command of a node's incarnation must have; nil if the incarnation is unknown.

@@ -35,7 +35,7 @@ struct QuorumMachine: ~Copyable {
     /// If the queue has a single active consumer, that consumer followed by the others in the order in which they
     /// subscribed.
     var succession: Deque<QuorumConsumer> = []
-    /// The log's time in milliseconds, which never goes back.
+    /// The queue's clock: the latest time that any applied batch has carried, in milliseconds.
     var now: UInt64 = 0
 
     /// The total size of the bodies of ready messages, and of dead letters, in bytes.
@@ -49,18 +49,18 @@ struct QuorumMachine: ~Copyable {
     var consumerCount = 0
     var exclusiveCount = 0
     var totals = QuorumTotals()
-    /// Whether there may be messages that expire; without any, expiry costs nothing.
+    /// Whether the queue may hold messages with an expiry time. If not, all expiry checks are skipped.
     var hasExpiring = false
     #if PLANTED_FAULTS
         var plantedFault: PlantedFault?
     #endif
 
-    /// An empty queue.
     init(limits: QuorumLimits) { self.limits = limits }
 
     var readyCount: Int { ready.count + returned.count }
 
-    /// When the first ready message expires, in the log's milliseconds: a batch at that time or later drops it.
+    /// When the first ready message expires, in milliseconds; nil if it never does. The message is dropped by the first
+    /// batch whose time is at or after this.
     var nextExpiry: UInt64? {
         guard hasExpiring, let head, head.expiry != QuorumEntry.never else { return nil }
         return head.expiry
@@ -89,8 +89,9 @@ struct QuorumMachine: ~Copyable {
 
     func origin(_ node: UInt32) -> QuorumOrigin? { origins.first { $0.node == node } }
 
-    /// The command numbers of the refused publishes up to and including `place`. The leader repeats them with each
-    /// confirm until the node reports that it has received them, because an earlier reply may have been lost.
+    /// The command numbers of a node's refused publishes, up to and including the command at `place`. The leader
+    /// repeats them with each confirm until the node reports that it has received them, because an earlier reply may
+    /// have been lost.
     func refusals(before place: QuorumEffects.Place) -> [UInt64] {
         guard let origin = origin(place.node), origin.incarnation == place.incarnation else { return [] }
         return origin.storedAnswers.filter { $0.isRefusedPublish && $0.number <= place.number }.map(\.number)
@@ -101,8 +102,8 @@ struct QuorumMachine: ~Copyable {
     mutating func registerSender(of header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
         guard let knownOrigin = origin(header.node) else {
             let newOrigin = QuorumOrigin(node: header.node, incarnation: header.incarnation)
-            let index = origins.firstIndex { $0.node > header.node } ?? origins.count
-            origins.insert(newOrigin, at: index)
+            let sortedIndex = origins.firstIndex { $0.node > header.node } ?? origins.count
+            origins.insert(newOrigin, at: sortedIndex)
             return newOrigin
         }
         guard header.incarnation >= knownOrigin.incarnation else { return nil }
@@ -175,7 +176,7 @@ struct QuorumMachine: ~Copyable {
         deadLetterBytes &+= Int(entry.bodyBytes)
     }
 
-    /// Frees the dead letters up to a number, which have reached their targets.
+    /// Frees the dead letters up to `number`, because they have reached their target queues.
     mutating func deadLettersTaken(upTo number: UInt64) {
         while deadLettersTaken < number, !deadLetters.isEmpty {
             deadLetterBytes &-= Int(deadLetters.first.bodyBytes)

@@ -16,7 +16,7 @@ final class QuorumOrigin {
     let node: UInt32
     /// The latest start of the node that the queue has heard from. The number rises with each start.
     private(set) var incarnation: UInt64
-    /// The number of its next command.
+    /// The number of the next command to apply from this node. All commands below it have been applied.
     var next: UInt64 = 1
     /// The node has received the answers of all commands below this number.
     private(set) var floor: UInt64 = 1
@@ -35,8 +35,8 @@ final class QuorumOrigin {
         self.incarnation = incarnation
     }
 
-    /// Resets the state for a later incarnation, but keeps the transactions and their deliveries. The caller has ended
-    /// the consumers.
+    /// Resets the state after the node has restarted, except for its transactions and their deliveries. The caller must
+    /// already have ended the consumers.
     func begin(_ incarnation: UInt64) {
         self.incarnation = incarnation
         next = 1
@@ -47,8 +47,8 @@ final class QuorumOrigin {
 
     // MARK: Answers
 
-    /// Records that the node has received the answers to all commands below `number`, and discards these answers. The
-    /// floor never passes the next command.
+    /// Records that the node has received the answers to all commands below `number`, and discards these answers. A
+    /// number above `next` is treated as `next`.
     func raiseFloor(to number: UInt64) {
         guard number > floor else { return }
         floor = min(number, next)
@@ -68,7 +68,8 @@ final class QuorumOrigin {
             let middle = (low + high) / 2
             if storedAnswers[middle].number < number { low = middle + 1 } else { high = middle }
         }
-        return low < storedAnswers.count && storedAnswers[low].number == number ? storedAnswers[low] : nil
+        guard low < storedAnswers.count, storedAnswers[low].number == number else { return nil }
+        return storedAnswers[low]
     }
 
     /// Discards the stored answers when the node is down, because they may refer to consumers that have been ended.
@@ -80,14 +81,16 @@ final class QuorumOrigin {
     @inline(__always)
     func consumer(_ id: UInt64) -> QuorumConsumer? {
         let index = insertionIndex(of: id)
-        return index < consumers.count && consumers[index].id == id ? consumers[index] : nil
+        guard index < consumers.count, consumers[index].id == id else { return nil }
+        return consumers[index]
     }
 
     func add(_ consumer: QuorumConsumer) { consumers.insert(consumer, at: insertionIndex(of: consumer.id)) }
 
     func remove(_ id: UInt64) -> QuorumConsumer? {
         let index = insertionIndex(of: id)
-        return index < consumers.count && consumers[index].id == id ? consumers.remove(at: index) : nil
+        guard index < consumers.count, consumers[index].id == id else { return nil }
+        return consumers.remove(at: index)
     }
 
     func removeConsumers() -> ContiguousArray<QuorumConsumer> {
@@ -121,7 +124,7 @@ final class QuorumOrigin {
         node: UInt32, incarnation: UInt64, next: UInt64, floor: UInt64, lastTransaction: UInt64, stored: Deque<Stored>
     ) {
         guard lastTransaction < QuorumBatch.numberLimit else { return nil }
-        // A batch must begin below `numberLimit`, but may end above it.
+        // Only a batch's first command must be below `numberLimit`, so `next` may be somewhat above it.
         guard next >= 1, next <= QuorumBatch.numberLimit * 2, floor >= 1, floor <= next else { return nil }
         // The answers must be in ascending order, and belong to commands in `floor..<next`.
         var previousNumber = floor - 1

@@ -51,7 +51,7 @@ extension QuorumCommand {
     /// Whether all ranges of a `prepare` are valid, in ascending order and without overlap.
     func hasAscendingRanges(_ batch: UnsafeRawBufferPointer) -> Bool {
         var previousEnd: UInt64 = 0
-        for index in 0..<Int(size) {
+        for index in 0..<rangeCount {
             guard let range = range(batch, index), range.lowerBound > previousEnd else { return false }
             previousEnd = range.upperBound
         }
@@ -67,12 +67,14 @@ extension QuorumMachine {
         effects: inout QuorumEffects
     ) {
         let transaction = command.transaction(bytes)
+        // `isForGets` marks every kind of pseudo-consumer, including this one for a transaction.
         let holder = QuorumConsumer(
             node: origin.node, incarnation: origin.incarnation, id: transaction, isAutomaticAck: false, isForGets: true)
-        let consumer = origin.consumer(command.number(bytes))
+        let consumer = origin.consumer(command.consumerID(bytes))
         var missingCount: UInt64 = 0
-        for index in 0..<Int(command.size) {
+        for index in 0..<command.rangeCount {
             guard let range = command.range(bytes, index) else { continue }
+            // Count the whole range as missing, then subtract each delivery that is found.
             missingCount += UInt64(range.count)
             var nextSequence = range.lowerBound
             while let entry = consumer?.held.popFirst(from: &nextSequence, through: range.upperBound) {

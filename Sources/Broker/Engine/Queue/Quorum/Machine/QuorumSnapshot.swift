@@ -19,8 +19,8 @@ internal import WarrenBasics
 ///     message       size 4 | delivery count 4 | expiry 8 | flags 4 | its bytes in the format of the journal
 enum QuorumSnapshot {
     static let format: UInt32 = 2
-    /// This older format has neither dead letters nor transactions. The number of the other ready messages comes after
-    /// the messages that came back.
+    /// The previous format, which can still be read. It has no dead letters or transactions, and stores the count of
+    /// `ready` messages after the `returned` messages instead of before them.
     static let formerFormat: UInt32 = 1
     /// The sizes of the parts of a snapshot, for the estimate in `QuorumMachine.liveBytes`.
     static let entryBytes = 20
@@ -38,7 +38,6 @@ enum QuorumSnapshot {
     }
 }
 
-/// Why bytes cannot be read as a snapshot.
 struct QuorumSnapshotError: Error, Hashable {
     let what: String
 }
@@ -61,15 +60,15 @@ extension QuorumMachine {
         for field in QuorumTotals.fields { bytes.appendNumber(totals[keyPath: field]) }
         bytes.appendNumber(UInt32(origins.count))
         for origin in origins { append(origin, to: &bytes, &holders) }
-        appendNames(of: rotation.filter { !$0.isCancelled }, to: &bytes)
-        if limits.hasSingleActiveConsumer { appendNames(of: succession, to: &bytes) }
+        appendConsumerList(of: rotation.filter { !$0.isCancelled }, to: &bytes)
+        if limits.hasSingleActiveConsumer { appendConsumerList(of: succession, to: &bytes) }
         bytes.appendNumber(deadLettersTaken)
         for count in [returned.count, ready.count, deadLetters.count] { bytes.appendNumber(UInt64(count)) }
     }
 
-    /// Appends a list that identifies each consumer by its node and id. The consumers' state is written with their
-    /// nodes.
-    private func appendNames(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
+    /// Appends the node and the id of each consumer. The rest of a consumer's state is written as part of its node's
+    /// state.
+    private func appendConsumerList(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
         bytes.appendNumber(UInt32(consumers.count))
         // order-free: `consumers` is an ordered collection.
         for consumer in consumers {
@@ -153,22 +152,23 @@ struct QuorumSnapshotWriter {
     /// How many messages have been written from `returned`, `ready` and `deadLetters`, which are written in that order.
     private var queuedWritten = 0
 
-    /// Appends about `limit` bytes; returns whether the snapshot is complete.
+    /// Appends about `limit` more bytes of the snapshot to `bytes`, and returns whether the snapshot is complete.
     mutating func write(_ machine: borrowing QuorumMachine, atMost limit: Int, to bytes: inout [UInt8]) -> Bool {
         if head.isEmpty {
             // Reserves room for the whole snapshot, so that it is not copied as it grows.
             bytes.reserveCapacity(machine.liveBytes + Self.headroomBytes)
             machine.appendHead(to: &head, &holders)
         }
-        // The size of `bytes` at which this call stops. The comparison prevents an overflow.
-        let end = limit < .max - bytes.count ? bytes.count + limit : .max
+        // The size of `bytes` at which this call stops.
+        let wouldOverflow = limit >= Int.max - bytes.count
+        let end = wouldOverflow ? Int.max : bytes.count + limit
         guard writeHeldDeliveries(of: machine, until: end, to: &bytes) else { return false }
         writeHead(upTo: head.count, to: &bytes)
         return writeQueuedMessages(of: machine, until: end, to: &bytes)
     }
 
-    /// Writes the consumers' deliveries, each after its part of the head. Returns false if `bytes` reached the size
-    /// `end` first.
+    /// Writes the head up to each consumer that has deliveries, followed by those deliveries. Returns false if it had
+    /// to stop because `bytes` reached the size `end`.
     private mutating func writeHeldDeliveries(
         of machine: borrowing QuorumMachine, until end: Int, to bytes: inout [UInt8]
     ) -> Bool {

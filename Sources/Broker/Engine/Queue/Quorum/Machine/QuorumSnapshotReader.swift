@@ -26,7 +26,8 @@ extension QuorumMachine {
         for field in QuorumTotals.fields { totals[keyPath: field] = try reader.number() }
         let isOldFormat = format == QuorumSnapshot.formerFormat
         for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isOldFormat: isOldFormat) }
-        guard exclusiveCount == 0 || consumerCount == 1 else { throw reader.error("an exclusive consumer not alone") }
+        let violatesExclusiveUse = exclusiveCount != 0 && consumerCount != 1
+        if violatesExclusiveUse { throw reader.error("an exclusive consumer not alone") }
         try readRotation(&reader)
         try readQueuedMessages(&reader, isOldFormat: isOldFormat)
         guard reader.isAtEnd else { throw reader.error("more bytes than it has parts") }
@@ -46,7 +47,7 @@ extension QuorumMachine {
         if isOldFormat { readyCount = try reader.number() }
         for _ in 0..<readyCount { ready.append(try readReady(&reader)) }
         for _ in 0..<deadCount { try readDeadLetter(&reader) }
-        reader.finish(&batches)
+        reader.closeBatch(&batches)
     }
 
     /// Reads the state of one node with its consumers and transactions, and appends it to `origins`. The nodes must
@@ -94,7 +95,8 @@ extension QuorumMachine {
         for _ in 0..<(try reader.number(UInt32.self)) {
             let incarnation: UInt64 = try reader.number()
             let prepared = try readConsumer(of: origin.node, incarnation, &reader)
-            guard prepared.isForGets, incarnation <= origin.incarnation else { throw reader.error("a transaction") }
+            let isPseudoConsumer = prepared.isForGets
+            guard isPseudoConsumer, incarnation <= origin.incarnation else { throw reader.error("a transaction") }
             origin.prepared.append(prepared)
         }
     }
@@ -126,7 +128,8 @@ extension QuorumMachine {
         let prefetch: UInt32 = try reader.number()
         let priority: Int32 = try reader.number()
         let flags: UInt8 = try reader.number()
-        let tag = try reader.bytes(Int(try reader.number(UInt8.self)))
+        let tagBytes: UInt8 = try reader.number()
+        let tag = try reader.bytes(Int(tagBytes))
         let consumer = QuorumConsumer(
             node: node, incarnation: incarnation, id: id, tag: Array(tag), prefetch: prefetch,
             isExclusive: flags & Flags.exclusive != 0, isAutomaticAck: flags & Flags.automaticAck != 0,
@@ -158,9 +161,9 @@ extension QuorumMachine {
     /// Reads the rotation and, with a single active consumer, the succession. Checks that the rotation holds exactly
     /// the active consumers that have credit.
     private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
-        rotation = try readNames(&reader)
+        rotation = try readConsumerList(&reader)
         if limits.hasSingleActiveConsumer {
-            succession = try readNames(&reader)
+            succession = try readConsumerList(&reader)
             guard succession.count == consumerCount else { throw reader.error("a consumer left out of the succession") }
         }
         for consumer in rotation { consumer.isInRotation = true }
@@ -177,7 +180,9 @@ extension QuorumMachine {
 
     /// Reads a list of node numbers and consumer ids, and returns these consumers, which have been restored already.
     /// Each must be subscribed and may appear only once.
-    private func readNames(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
+    private func readConsumerList(
+        _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
         var listedConsumers = Deque<QuorumConsumer>()
         var seenConsumers: Set<ObjectIdentifier> = []
         for _ in 0..<(try reader.number(UInt32.self)) {
@@ -257,7 +262,7 @@ private struct QuorumSnapshotReader {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked else {
             throw error("a message that is none")
         }
-        if !openBatch.isEmpty, openBatch.count + message.count > QuorumSnapshot.pieceBytes { finish(&table) }
+        if !openBatch.isEmpty, openBatch.count + message.count > QuorumSnapshot.pieceBytes { closeBatch(&table) }
         let slot = self.slot ?? table.addEmpty()
         self.slot = slot
         table.retain(slot)
@@ -271,7 +276,7 @@ private struct QuorumSnapshotReader {
 
     /// Puts the batch that is being filled into the table, and gives up the reference from `addEmpty`. From then on
     /// only its messages keep the batch alive.
-    mutating func finish(_ table: inout QuorumBatchTable) {
+    mutating func closeBatch(_ table: inout QuorumBatchTable) {
         guard let slot else { return }
         table.fill(slot, with: openBatch)
         table.release(slot)

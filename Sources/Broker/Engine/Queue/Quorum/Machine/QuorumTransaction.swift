@@ -25,7 +25,7 @@ struct QuorumOutboxItem {
     private(set) var offset = 0
     private(set) var byteCount = 0
 
-    /// The offset after its last byte.
+    /// The offset in the batch at which the next item begins.
     var end: Int { offset + byteCount }
 
     init(transaction: UInt64, isPersistent: Bool, lifetime: UInt64?, isDeadLetter: Bool = false) {
@@ -71,7 +71,7 @@ extension QuorumBatch {
         patch(size, at: start - 4)
     }
 
-    /// Adds a message in the format of the journal.
+    /// Adds an item that enqueues `message`, which is in the format of the journal.
     mutating func add(_ item: QuorumOutboxItem, _ message: UnsafeRawBufferPointer) {
         append(item.transaction)
         append(item.lifetime ?? .max)
@@ -148,14 +148,14 @@ extension QuorumMachine {
             appendMessage(of: item, bodyBytes: bodyBytes, slot: slot)
             addedCount += 1
         }
-        // Earlier versions dropped the oldest messages here, and replaying their logs must still produce the same
-        // queue.
+        // Earlier versions made room by dropping the oldest messages, even in a queue that refuses publishes. Do the
+        // same for a command that they logged, so that replaying an old log produces the same queue.
         guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
         serve(effects: &effects)
         dropOverLength(atMost: addedCount)
     }
 
-    /// Puts an item's message at the end of the queue. `slot` is that of the batch that contains it.
+    /// Puts an item's message at the end of the queue. The message's bytes stay in the batch at `slot` in `batches`.
     private mutating func appendMessage(of item: QuorumOutboxItem, bodyBytes: UInt32, slot: UInt32) {
         batches.retain(slot)
         ready.append(
