@@ -7,9 +7,7 @@ package import WarrenServerTLS
 
 /// Why a listener could not be opened.
 package struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
-    /// The address that was asked for.
     package let host: String
-    /// The port that was asked for.
     package let port: Int
     /// Whether the port is already in use.
     package let isTaken: Bool
@@ -23,7 +21,6 @@ package struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
         self.reason = reason
     }
 
-    /// What happened and where.
     package var description: String {
         isTaken ? "port \(port) on \(host) is taken" : "cannot listen on \(host):\(port): \(reason)"
     }
@@ -49,7 +46,6 @@ package struct AMQPSPort: Sendable {
     /// The certificate, and the requirements for client certificates.
     package var tls: ServerTLS
 
-    /// Creates the port's settings. By default, any free port is used.
     package init(_ number: Int = 0, tls: ServerTLS) {
         self.number = number
         self.tls = tls

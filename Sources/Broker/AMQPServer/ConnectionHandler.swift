@@ -21,17 +21,16 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     /// Received bytes that the connection has not parsed yet: an incomplete frame, or all bytes that arrived while the
     /// connection had paused reading.
     private var unparsed: ByteBuffer?
-    /// Whether `unparsed` holds bytes that the connection left there because it had paused reading. They must be
-    /// offered again when it resumes. `isReading` cannot show this, because a short pause may end before `update` has
-    /// noticed it.
+    /// Whether `unparsed` holds bytes that the connection did not parse because it had paused reading. They must be
+    /// passed to it again when it resumes.
     private var hasBytesLeftByPause = false
     private var isReading = true
     private var isClosing = false
     /// Whether the close after `lastFlushTimeout` has been scheduled.
     private var isForcedCloseScheduled = false
     private var pacing = ReadPacing()
-    /// Whether the socket is being left unread for a moment, as `pacing` has decided.
-    private var isPausing = false
+    /// Whether the socket is left unread for a moment, so that the next read brings several publishes at once.
+    private var isPausedForPacing = false
     /// Whether the socket may have unsent bytes. If false, `unsentBytes` can skip querying the socket, which is slow.
     private var mayHaveUnsent = false
 
@@ -108,10 +107,10 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         hasBytesLeftByPause = !connection.wantsReading
     }
 
-    /// Ticks the node, so that it acts on the bytes that were just read. Reading pauses first if `pacing` expects that
-    /// to gather more publishes.
+    /// Ticks the node, so that it acts on the bytes that were just read. If the client is streaming publishes, this may
+    /// also pause reading briefly, so that the next read brings more of them.
     func channelReadComplete(context: ChannelHandlerContext) {
-        if !isPausing, let connection,
+        if !isPausedForPacing, let connection,
             pacing.shouldPause(afterReading: connection.takePublishesInRow(), at: driver.now.nanoseconds)
         {
             pauseReading(context)
@@ -121,11 +120,11 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     /// Stops reading from the socket for a moment, so that the next read brings several publishes at once.
     private func pauseReading(_ context: ChannelHandlerContext) {
-        isPausing = true
+        isPausedForPacing = true
         setReading(false, context)
         context.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(ReadPacing.pauseNanoseconds))) {
             [self] in
-            isPausing = false
+            isPausedForPacing = false
             if let connection { update(connection) }
         }
     }
@@ -152,14 +151,14 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     // MARK: Transport
 
-    /// Sends the connection's outbound bytes, and reads from the socket only while the connection wants more and the
-    /// client reads its replies. A finished connection is closed instead.
+    /// Sends the connection's outbound bytes, or closes the socket if the connection is finished. Reading stops while
+    /// the connection wants no more bytes, or while the client leaves too many replies unread.
     func update(_ connection: Connection) {
         guard let context, !isClosing else { return }
         if connection.isFinished { return finish(connection, context) }
         if context.channel.isWritable { sendAll(connection, context) }
         let clientKeepsUp = outboundByteCount(of: connection) < Self.maxUnreadBytes
-        setReading(connection.wantsReading && !isPausing && clientKeepsUp, context)
+        setReading(connection.wantsReading && !isPausedForPacing && clientKeepsUp, context)
     }
 
     private func outboundByteCount(of connection: Connection) -> Int {
@@ -182,7 +181,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         }
         isClosing = !connection.awaitsHangUp
         sendAll(connection, context)
-        // Keep reading while the connection waits for the client to hang up.
+        // If the client is to hang up first, keep reading in order to notice when it does.
         guard isClosing else { return setReading(true, context) }
         // The empty write completes once all earlier bytes have been sent.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in

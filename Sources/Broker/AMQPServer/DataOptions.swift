@@ -9,7 +9,6 @@ package struct DataOptions: Sendable {
     /// Whether to start without the damaged parts of the journal instead of refusing to start.
     package var salvages: Bool
 
-    /// By default every write is synced to the disk.
     package init(path: String, sync: FileStorage.Sync = .always, salvages: Bool = false) {
         self.path = path
         self.sync = sync

@@ -11,8 +11,8 @@ package import WarrenJournal
 /// Any thread may call `perform`, `stop` and `awaitStorageFailure`; everything else belongs to the event loop.
 package final class NodeDriver: NodeLoop, @unchecked Sendable {
     let eventLoop: any EventLoop
-    /// Only used on the event loop. It is kept after `stop`, because connections call it until their sockets are
-    /// closed.
+    /// The node is kept after `stop`, because connections call it until their sockets are closed. Only the event loop
+    /// may use it.
     package private(set) var node: Node?
     /// Whether the node has ended and accepts no more work; only touched on the loop.
     private(set) var hasEnded = false
@@ -66,7 +66,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
                 directory, sync: data.sync, roomBytes: FileStorage.preallocatedBytes(for: configuration.segmentBytes)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
-            // A single node uses the wall clock as its incarnation, and corrects it if the clock was set back.
+            // Outside a cluster, the incarnation is the wall clock time. The node corrects it if the clock was set
+            // back.
             if configuration.cluster == nil { configuration.incarnation = wallClockNanoseconds }
             node = Node(configuration, now: now)
             summary = try Self.recover(
@@ -198,9 +199,10 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         // In a debug build, setting the alarm may itself use up most of the pause. If less than half is left, set the
         // alarm again with twice the pause.
         let isPauseMostlyOver = now.nanoseconds + pause / 2 > time.nanoseconds
-        guard isPauseMostlyOver else { return }
-        alarmDeadline = nil
-        setAlarm(deadline, pause: pause * 2)
+        if isPauseMostlyOver {
+            alarmDeadline = nil
+            setAlarm(deadline, pause: pause * 2)
+        }
     }
 
     /// Begins a new measurement of the longest tick.
@@ -225,7 +227,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     }
 }
 
-/// Tasks that wait for the disk to fail.
+/// Holds the callers of `awaitStorageFailure` until the disk fails or the node ends.
 private struct FailureWatch {
     private var error: StorageError?
     private var hasEnded = false

@@ -14,14 +14,15 @@ struct ReadPacing {
     static let minGatheredPublishes: UInt64 = 8
     /// A read of this many publishes is efficient enough without a pause.
     static let fullReadPublishes: UInt64 = 64
-    /// A client is only paused if its `lead` is at least this many times the publishes that arrive during a pause.
-    /// For example, if 10 arrive during a pause, the client must have sent 40 without waiting for a reply. This keeps
-    /// the delay small for a client that waits for confirms after each batch.
+    /// A client is only paused if it has shown that it sends many publishes without waiting for a reply: this many
+    /// times as many as arrive during one pause. For example, if 10 arrive during a pause, it must have sent 40 in one
+    /// go. This keeps the delay small for a client that waits for confirms after each batch.
     static let leadFactor: UInt64 = 4
-    /// `lead` is halved each time this interval passes, because the client may have begun to wait for replies.
+    /// The size of the largest recent read (`lead`) is halved each time this interval passes, because the client may
+    /// have begun to wait for replies.
     static let halfLifeNanoseconds: UInt64 = 250_000_000
 
-    /// The most publishes in one recent read. This is how far the client runs ahead of the broker's replies.
+    /// The number of publishes in the largest recent read. The client sent that many without waiting for a reply.
     private var lead: UInt64 = 0
     private var lastReadAt: UInt64 = 0
     private var wasPaused = false
@@ -40,8 +41,8 @@ struct ReadPacing {
         let publishesPerPause = publishes * Self.pauseNanoseconds / max(now - lastReadAt, 1)
         lastReadAt = now
         let isWorthPausing = publishes < Self.fullReadPublishes && publishesPerPause >= Self.minGatheredPublishes
-        // Pause only a client that runs far enough ahead of the broker's replies.
-        wasPaused = isWorthPausing && Self.leadFactor * publishesPerPause <= lead
+        // A client that waits for replies after only a few publishes would be slowed down by a pause.
+        wasPaused = isWorthPausing && lead >= Self.leadFactor * publishesPerPause
         return wasPaused
     }
 

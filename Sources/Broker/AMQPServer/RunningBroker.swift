@@ -15,7 +15,6 @@ package final class RunningBroker: Sendable {
     private let driver: NodeDriver
     private let group: MultiThreadedEventLoopGroup
     private let listeners: [AMQPListener]
-    /// The node's management endpoint.
     package let endpoint: EmbeddedEndpoint
     /// What recovery found in the data directory; nil without one.
     package let recovered: RecoverySummary?
@@ -77,7 +76,7 @@ package final class RunningBroker: Sendable {
     package var loop: any NodeLoop { driver }
 
     /// Returns the duration of the longest tick in nanoseconds, not counting time in which other programs had the
-    /// processor. `reset` then starts a new measurement. The result is 0 until a measurement has been started.
+    /// processor. Pass `reset` to start a new measurement. The result is 0 until the first one has been started.
     package func longestTick(reset: Bool = false) async throws -> UInt64 {
         try await driver.eventLoop.submit { [driver] in
             let longest = driver.meter.longest ?? 0

@@ -4,8 +4,8 @@ internal import WarrenEngine
 /// Measures the longest tick. Time in which other programs had the processor does not count, because on a busy machine
 /// a tick takes longer without doing more work.
 struct TickMeter {
-    /// The longest tick in nanoseconds. It is nil until `start` is called, because measuring reads a file twice per
-    /// tick.
+    /// The longest tick in nanoseconds; nil until `start` is called. Measuring is off by default, because it reads a
+    /// file twice per tick.
     private(set) var longest: UInt64?
     private var tickStart = (at: Instant(nanoseconds: 0), waited: UInt64(0))
 
@@ -18,7 +18,7 @@ struct TickMeter {
     /// Updates `longest` with the tick's duration, less the time that the thread waited for a processor.
     mutating func tickEnds(at now: Instant) {
         let elapsed = now.nanoseconds - tickStart.at.nanoseconds
-        // `max` and `min` keep the subtractions from underflowing, for example if the file could not be read.
+        // `max` and `min` keep the subtractions from underflowing. `waitedForProcessor` is 0 if it cannot be read.
         let totalWaited = max(Self.waitedForProcessor, tickStart.waited)
         let waitedDuringTick = min(elapsed, totalWaited - tickStart.waited)
         longest = max(longest ?? 0, elapsed - waitedDuringTick)

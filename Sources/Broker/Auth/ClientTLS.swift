@@ -9,7 +9,6 @@ package struct ClientTLS: Hashable, Sendable {
         /// The period in which the certificate is valid, as "BEGIN - END" with both times in ISO 8601.
         package var validity: String
 
-        /// Describes a certificate that the handshake has already verified.
         package init(subject: String, issuer: String, validity: String) {
             self.subject = subject
             self.issuer = issuer
@@ -24,7 +23,6 @@ package struct ClientTLS: Hashable, Sendable {
     /// The user that the certificate names; nil if the client cannot log in with a certificate.
     package var user: String?
 
-    /// A client whose handshake is complete.
     package init(version: String, certificate: Certificate? = nil, user: String? = nil) {
         self.version = version
         self.certificate = certificate

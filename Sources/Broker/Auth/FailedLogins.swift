@@ -19,13 +19,13 @@ package struct FailedLogins: Sendable {
 
     /// The key of the entry that further pairs share once `maxEntries` is reached.
     private static let overflowKey = 0
-    /// Keeps the doubled delay from overflowing. The longest delay is reached sooner.
+    /// The most times that the delay is doubled. This only prevents an overflow, because the delay reaches its upper
+    /// bound after fewer doublings.
     private static let maxDoublings = 10
 
     /// The key is a hash of address and name, because names may be long.
     private var entries: [Int: Entry] = [:]
 
-    /// Creates a record with no failures.
     package init() {}
 
     /// Records a failed login and returns how many milliseconds to delay the reply. `now` is in milliseconds, on any

@@ -16,8 +16,9 @@ package enum OpenFiles {
         #else
             let systemMaximum = limit.rlim_max
         #endif
-        guard limit.rlim_cur < min(recommendedLimit, systemMaximum) else { return }
-        limit.rlim_cur = min(recommendedLimit, systemMaximum)
+        let wantedLimit = min(recommendedLimit, systemMaximum)
+        guard limit.rlim_cur < wantedLimit else { return }
+        limit.rlim_cur = wantedLimit
         // If the system refuses, the old limit stays, and `hasRoom` uses it.
         _ = setrlimit(resource, &limit)
     }
@@ -45,8 +46,8 @@ package enum OpenFiles {
         return entries - 3
     }
 
-    /// How many descriptors connections must leave free for all nodes in this process: a sixteenth of the limit, at
-    /// least `minReserve`, but never more than half of the limit.
+    /// The number of descriptors that are kept free for the files of the nodes, so that connections cannot take them.
+    /// It is a sixteenth of the limit, at least `minReserve`, but never more than half of the limit.
     static func reserve(of limit: rlim_t) -> rlim_t { min(max(minReserve, limit / 16), limit / 2) }
 
     private static let minReserve: rlim_t = 128

@@ -8,7 +8,8 @@ package struct Users: Sendable {
 
     /// Whether a new broker creates the user "guest" with the password "guest".
     package private(set) var hasGuest = false
-    /// All users except the default guest, in the order in which they were added.
+    /// The users that the management API cannot change, in the order in which they were added. These are all users
+    /// except guest with the password guest.
     package private(set) var fixed: [(name: String, hash: PasswordHash)] = []
 
     /// Creates the users from a dictionary of passwords by user name. By default there is only guest.
@@ -20,8 +21,8 @@ package struct Users: Sendable {
     /// broker stores that user itself.
     package mutating func add(_ name: String, password: String) {
         fixed.removeAll { $0.name.utf8.elementsEqual(name.utf8) }
-        if name == Self.guest { hasGuest = password == Self.guest }
-        let isDefaultGuest = name == Self.guest && hasGuest
+        let isDefaultGuest = name == Self.guest && password == Self.guest
+        if name == Self.guest { hasGuest = isDefaultGuest }
         if !isDefaultGuest { fixed.append((name, PasswordHash(password: password))) }
     }
 

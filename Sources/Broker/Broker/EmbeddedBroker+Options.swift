@@ -25,7 +25,8 @@ extension EmbeddedBroker {
         public var users = ["guest": "guest"]
         /// Publishers are blocked while the messages in a node's memory exceed this many bytes.
         public var memoryLimit = 1 << 30
-        /// Whether a cluster accepts faults, from ``EmbeddedBroker/inject(_:)`` and on its management port.
+        /// Whether faults may be injected into a cluster, with ``EmbeddedBroker/inject(_:)`` or through its management
+        /// port.
         public var allowsFaults: Bool
         /// Called on any thread with a message when a node of a cluster fails without an injected fault, for example
         /// because of a disk error.

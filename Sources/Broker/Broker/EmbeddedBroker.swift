@@ -85,7 +85,7 @@ public struct EmbeddedBroker: Sendable {
     }
 
     /// Waits until the disk of a single-node broker fails, after which the broker should be stopped. Returns nil if the
-    /// broker is stopped first, and at once for a cluster, which calls ``Options/onNodeFailure`` instead.
+    /// broker is stopped first. A cluster returns nil at once, and reports failures to ``Options/onNodeFailure``.
     public func diskFailure() async -> Failure? {
         await services.storageFailure().map { Failure(description: $0.description) }
     }
@@ -118,7 +118,7 @@ extension EmbeddedBroker {
         public let ready: Int?
         /// Messages that were delivered and are not acknowledged yet.
         public let unacknowledged: Int?
-        /// The number of consumers subscribed to the queue.
+        /// The consumers of the queue, on all nodes together.
         public let consumers: Int?
         /// The leader of a replicated queue, or the home node of a classic one.
         public let node: String?

@@ -3,9 +3,8 @@ internal import WarrenAuth
 
 /// The client that sends a request.
 struct APIClient: Sendable {
-    /// Its address, without the port.
+    /// The client's IP address, without the port.
     var address = "127.0.0.1"
-    /// Whether it is on the broker's own machine.
     var isOnThisMachine = true
 }
 

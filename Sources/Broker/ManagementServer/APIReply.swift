@@ -9,7 +9,7 @@ struct APIReply: Sendable {
     var headers = HTTPFields()
     /// JSON, the text of metrics, or nothing.
     var body: [UInt8] = []
-    /// Whether the body is a page of a list, with its counts.
+    /// Whether the body is one page of a list: an object with `items` and counts such as `page_count`.
     var isPage = false
 
     /// Success without a body, when nothing was created.
@@ -27,7 +27,7 @@ struct APIReply: Sendable {
                 status: status, headers: [.contentType: "application/json", .cacheControl: "no-cache"],
                 body: try JSONWriter.write(value))
         } catch {
-            // Only a number that JSON cannot represent can fail here, such as NaN, and no reply has one.
+            // Encoding fails only for a number that JSON cannot represent, such as NaN. No reply should contain one.
             throw APIFailure(status: 500, error: "internal_error", reason: "the answer cannot be written")
         }
     }

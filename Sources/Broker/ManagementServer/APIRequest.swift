@@ -6,14 +6,14 @@ internal import WarrenManagementModel
     internal import Foundation
 #endif
 
-/// One request to the API, as the routes see it: without types of the HTTP library.
+/// A request in the form that the routes use, which is independent of the HTTP library.
 struct APIRequest: Sendable {
     /// The parts of the path, each percent-decoded, so that a vhost "/" is one part.
     let path: [String]
     /// The query parameters. If a name is repeated, its last value is used.
     let query: [String: String]
     private let queryPairs: [(name: String, value: String)]
-    /// The reason that a client is told when its connection is closed (`X-Reason`).
+    /// The `X-Reason` header. When this request closes an AMQP connection, that connection's client is given this text.
     let reason: String?
     let client: APIClient
     var body: [UInt8]
@@ -30,7 +30,8 @@ struct APIRequest: Sendable {
         guard let segments = Self.decodeSegments(of: path) else { return nil }
         let isBelowAPI = segments.first == "api" && segments.count > 1
         guard isBelowAPI || segments.first == "metrics" else { return nil }
-        guard let pairs = Self.decodeQuery(parts.dropFirst().first ?? "") else { return nil }
+        let encodedQuery = parts.dropFirst().first ?? ""
+        guard let pairs = Self.decodeQuery(encodedQuery) else { return nil }
         self.path = segments
         query = Dictionary(pairs, uniquingKeysWith: { _, lastValue in lastValue })
         queryPairs = pairs
@@ -44,7 +45,7 @@ struct APIRequest: Sendable {
         var pairs: [(name: String, value: String)] = []
         for pair in query.split(separator: "&") {
             let nameAndValue = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let encodedValue = nameAndValue.count > 1 ? String(nameAndValue[1]).replacingPlus : ""
+            let encodedValue = nameAndValue.count > 1 ? String(nameAndValue[1]).plusesAsSpaces : ""
             guard let name = String(nameAndValue[0]).percentDecoded, let value = encodedValue.percentDecoded else {
                 return nil
             }
@@ -65,7 +66,7 @@ struct APIRequest: Sendable {
         return segments
     }
 
-    /// All values of a name in the query.
+    /// All values of a query parameter that may be repeated, as in `family=a&family=b`.
     func values(of name: String) -> [String] { queryPairs.filter { $0.name == name }.map(\.value) }
 
     /// The value of the path parameter ":name". Throws if the route has no such parameter.
@@ -132,8 +133,8 @@ extension String {
         return String(validating: bytes, as: UTF8.self)
     }
 
-    /// The text with each `+` replaced by a space, as in the encoding of a URL query.
-    var replacingPlus: String { String(map { $0 == "+" ? " " : $0 }) }
+    /// The text with each `+` decoded as a space, as in a URL query.
+    var plusesAsSpaces: String { String(map { $0 == "+" ? " " : $0 }) }
 
     /// The text with everything but letters, digits and `-._` percent-encoded, and a space written as `+`. This matches
     /// `mochiweb_util:quote_plus`, which RabbitMQ uses for the `properties_key` of a binding.
@@ -148,7 +149,9 @@ extension String {
                 text += "+"
             default:
                 let digits = Array("0123456789ABCDEF")
-                text += "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
+                let highDigit = digits[Int(byte >> 4)]
+                let lowDigit = digits[Int(byte & 0x0F)]
+                text += "%\(highDigit)\(lowDigit)"
             }
         }
         return text

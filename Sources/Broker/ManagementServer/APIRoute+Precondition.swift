@@ -26,18 +26,21 @@ extension ManagementAPI {
         case .policymaker: if !account.has(.policymaker) { throw APIFailure.objectAccessRefused }
         case .management, .managementOrMonitoring: break
         }
-        // The tags suffice unless the path names a vhost whose contents the user may not see.
+        // The user has the required tag. That is enough unless the path names a vhost whose contents the user may not
+        // see.
         guard let vhost, !account.sees(contentsOf: vhost) else { return }
+        // These routes require only that the user may see that the vhost exists.
         let needsOnlyVisibility = need == .managementOrMonitoring || need == .monitoring
         if needsOnlyVisibility, account.sees(vhost: vhost) { return }
         // The request is refused. What remains is to choose the error.
         guard try await has(vhost: vhost) else { throw APIFailure.notFound }
-        throw need == .policymaker
-            ? APIFailure.objectAccessRefused : .refused("User not authorised to access virtual host")
+        if need == .policymaker { throw APIFailure.objectAccessRefused }
+        throw APIFailure.refused("User not authorised to access virtual host")
     }
 
-    /// Whether a vhost exists, whether the user may see it or not.
+    /// Whether a vhost exists. A vhost that the user may not see counts too.
     func has(vhost: String) async throws -> Bool {
+        // Asking for no settings fetches nothing, but still fails if the vhost is missing.
         try await exists { try await endpoint.settings([], vhost: vhost, name: nil) }
     }
 }

@@ -5,8 +5,8 @@ internal import HummingbirdCore
 /// Hummingbird's router, with RabbitMQ's rules for names in paths and for methods.
 struct APIRouter: Sendable {
     static let methods: [HTTPRequest.Method] = [.get, .head, .put, .post, .delete, .options]
-    /// A prefix that makes the router treat a path segment as a parameter value. It cannot be confused with part of a
-    /// name, because `quotedPlus` percent-encodes this character.
+    /// Put before a name in a path, so that the router does not skip the name or take it for a fixed word of a route.
+    /// Real names cannot start with it there, because `quotedPlus` percent-encodes this character.
     private static let nameMark = "~"
 
     private let responder: RouterResponder<APIContext>
@@ -36,9 +36,9 @@ struct APIRouter: Sendable {
     private static func requestWithParameters(in context: APIContext) -> APIRequest {
         var request = context.source.request
         for (name, text) in context.parameters {
-            // Undo the mark and the encoding that `routedPath` has added.
+            // `routedPath` has percent-encoded each segment, and may have put `nameMark` before it. Undo both.
             let encodedValue = String(text.trimmingPrefix(Self.nameMark))
-            request.parameters[String(name)] = encodedValue.replacingPlus.percentDecoded
+            request.parameters[String(name)] = encodedValue.plusesAsSpaces.percentDecoded
         }
         return request
     }
@@ -49,8 +49,8 @@ struct APIRouter: Sendable {
         var head = request.head
         head.path = Self.routedPath(context.source.request.path, head.method)
         let response = try await responder.respond(to: Request(head: head, body: request.body), context: context)
-        // Routes throw their errors, so this 404 comes from the router. It is replaced, because RabbitMQ's 404 has a
-        // body.
+        // A route throws its 404 instead of returning it, so this one means that no route matches. Replace it with
+        // RabbitMQ's 404, which has a JSON body.
         guard response.status != .notFound else { throw APIFailure.notFound }
         return response
     }
@@ -68,9 +68,11 @@ struct APIRouter: Sendable {
         }.joined()
     }
 
-    /// Whether the third segment of a path is the name of a vhost, connection or user, although it is spelt like the
-    /// fixed word of another route. That is so if the path's length or the method rules out that other route.
+    /// Whether the third segment is a name that is spelt like a fixed word of another route. For example, "quorum" is a
+    /// vhost in `/api/queues/quorum/orders`, but a fixed word in `/api/queues/quorum/:vhost/:name/status`. The length
+    /// of the path or the method tells the two apart.
     private static func thirdSegmentOnlyLooksFixed(in path: [String], _ method: HTTPRequest.Method) -> Bool {
+        // The first segment is "api".
         switch path.dropFirst().prefix(2) {
         // The shortest fixed route, /api/queues/quorum/:vhost/:name/status, has six segments.
         case ["queues", "quorum"]: path.count < 6
@@ -87,7 +89,8 @@ struct APIRouter: Sendable {
     private static func allowedMethodsReply(_ methods: [HTTPRequest.Method], for requestedMethod: HTTPRequest.Method)
         -> APIReply
     {
-        let allowedMethods: [HTTPRequest.Method] = (methods.contains(.get) ? [.head] : []) + methods + [.options]
+        var allowedMethods: [HTTPRequest.Method] = methods + [.options]
+        if methods.contains(.get) { allowedMethods.insert(.head, at: 0) }
         var reply = requestedMethod == .options ? APIReply(status: 200) : APIFailure.notAllowed.reply
         reply.headers[.allow] = allowedMethods.map(\.rawValue).joined(separator: ", ")
         return reply

@@ -57,7 +57,8 @@ final class BasicAuthentication: RouterMiddleware {
     {
         let account: Account?
         do {
-            // This asks the endpoint, with a fallback for the user who has paused all nodes.
+            // `lastInjector` asks the endpoint for the account. If all nodes are paused and cannot answer, it still
+            // knows the user who paused them.
             account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
         } catch {
             throw APIFailure(error)

@@ -3,8 +3,8 @@ internal import Hummingbird
 internal import HummingbirdCore
 internal import NIOCore
 
-/// Reads the body of a request, and counts its memory until the request is answered. Refuses a body that is truncated,
-/// too slow or too large. Also refuses a body if all bodies in memory together would exceed their limit.
+/// Reads the body of a request. Refuses a body that is truncated, too slow or too large, and one that would take the
+/// bodies of all current requests over their shared memory limit.
 struct BodyReader: RouterMiddleware {
     typealias Context = APIContext
 

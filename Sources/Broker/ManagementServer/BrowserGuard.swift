@@ -34,15 +34,16 @@ struct BrowserGuard: RouterMiddleware {
 
     /// Why a request is refused; nil if it is allowed. `authority` is its `Host` header.
     func refusal(authority: String?, origin: String?, contentType: String?) -> APIFailure? {
-        // A web page may send forms and plain text to any server. For other types of content the browser first asks for
-        // permission, which is refused (Fetch Standard, "CORS-safelisted request-header").
-        if checksOrigin, origin != nil, contentType.map(Self.mediaType) != "application/json" {
+        // A web page can send forms and plain text to any server. Before it sends JSON, the browser asks the server for
+        // permission, which Warren never gives (Fetch Standard, "CORS-safelisted request-header").
+        let isFromWebPage = origin != nil
+        if checksOrigin, isFromWebPage, contentType.map(Self.mediaType) != "application/json" {
             return APIFailure(
                 status: 403, error: "not_allowed",
                 reason: "a request with an Origin header needs 'Content-Type: application/json'")
         }
-        // A website can point its own host name at this machine (DNS rebinding), so accept only known names. An IP
-        // address cannot be misused in that way, and a browser always sends a host.
+        // A website can point its own host name at this machine (DNS rebinding), so accept only known names and IP
+        // addresses. A request without a host is safe, because it does not come from a browser.
         guard let authority, let host = Self.host(in: authority) else { return nil }
         if hosts.contains(host) || Self.isIPAddress(host) { return nil }
         // The status for a request to the wrong host (RFC 9110 §15.5.20).

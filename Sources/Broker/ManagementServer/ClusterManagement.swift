@@ -12,8 +12,7 @@ package final class ClusterManagement: Sendable {
         /// Keeps the port reserved for this process while nothing listens on it.
         private let reservation: (any Sendable)?
 
-        /// A node and its management address; the port must not be 0. `reservation` is kept as long as the port is
-        /// needed.
+        /// `port` must not be 0. `reservation` is an object that keeps the port reserved; it is only retained.
         package init(
             endpoint: any ServedEndpoint, host: String, port: Int, isEncrypted: Bool = false,
             reservation: (any Sendable)? = nil
@@ -41,9 +40,12 @@ package final class ClusterManagement: Sendable {
         listeners = Mutex(Array(repeating: nil, count: nodes.count))
     }
 
-    /// Opens the ports of all nodes, and then closes or reopens them as `changes` reports that a node (by its
-    /// zero-based index) has ended or started. `trouble` is called with a message if a port cannot be reopened. In
-    /// `nodes`, the plain ports must be in node order, and so must the encrypted ports.
+    /// Opens the ports of all nodes. Afterwards a node's ports close when it ends, and reopen when it starts again.
+    /// - Parameters:
+    ///   - nodes: One element for each port. The HTTP ports must be in node order, and so must the HTTPS ports.
+    ///   - settings: The settings that all ports share.
+    ///   - changes: Reports each end and start of a node, by the node's zero-based index.
+    ///   - trouble: Called with a message if a port cannot be reopened.
     /// - Throws: ``ManagementListenError`` if a port cannot be opened at the start; none is open then.
     package static func start(
         _ nodes: [Node], settings: ManagementSettings = ManagementSettings(),
@@ -111,7 +113,7 @@ package final class ClusterManagement: Sendable {
 
     /// Closes all ports.
     package func stop() async {
-        // End the task that follows the nodes first, so that it cannot reopen a port.
+        // First end the task that reacts to the starts of nodes, so that it cannot reopen a port.
         let task = changesTask.withLock { $0 }
         task?.cancel()
         await task?.value

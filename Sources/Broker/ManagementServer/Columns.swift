@@ -2,7 +2,7 @@ internal import HTTPTypes
 
 /// The fields that a query asks for: `columns=name,message_stats.publish`. Names of missing fields are ignored.
 struct Columns {
-    /// The maximum number of names in the path of one column.
+    /// The maximum number of dot-separated names in one column. For example, `message_stats.publish` has two.
     private static let maxDepth = 16
 
     /// Whether the whole value is asked for; otherwise `parts` names some of its fields.

@@ -1,12 +1,11 @@
 internal import NIOCore
 internal import NIOHTTP1
 
-/// Closes a connection that has been without traffic for too long, and one whose listener stops.
+/// Closes an HTTP connection that has been idle for too long, or whose listener is stopping.
 ///
-/// An `IdleStateHandler` reports each period of silence. It sits after the HTTP decoder, so headers count as traffic
-/// only when they are complete, and a client cannot hold a connection by sending them slowly. A connection with an
-/// unanswered request is closed only after two periods. By then the answer has long been written, so the client is
-/// evidently not reading it.
+/// An `IdleStateHandler` reports each period of silence. It sits after the HTTP decoder, so incomplete headers do not
+/// count as traffic, and a client cannot hold a connection by sending them slowly. A connection whose answer is still
+/// pending gets a second period before it is closed.
 final class ConnectionGuard: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias InboundOut = HTTPServerRequestPart
@@ -26,7 +25,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// Whether the connection's final answer has been written. Incoming bytes are then read and dropped, because a
     /// client that is still sending would otherwise never see the answer.
     private var isDraining = false
-    /// Completes when the socket has taken the last answer.
+    /// Completes when the most recent answer has been written to the socket.
     private var lastAnswer: EventLoopFuture<Void>?
 
     init(closed: @escaping (_ address: String, _ reason: String) -> Void = { _, _ in }) { self.closed = closed }
@@ -39,8 +38,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
         case .head(var head):
             unansweredRequests += 1
             isReadingBody = true
-            // Hummingbird does not see the HTTP version, and closes a connection only for exactly "Connection: close".
-            // So set that header on every request that must be the last.
+            // Hummingbird closes a connection only if the request says exactly "Connection: close". So add that header
+            // if the connection must end for another reason, such as HTTP/1.0 or an upgrade.
             if !head.isKeepAlive || head.headers.contains(name: "upgrade") {
                 head.headers.replaceOrAdd(name: "connection", value: "close")
             }
@@ -54,7 +53,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        // The handlers after this one get no more input, so this one must keep asking for it.
+        // While draining, the later handlers get no input and so never ask for more. Ask on their behalf.
         if isDraining { context.read() }
         context.fireChannelReadComplete()
     }
@@ -78,13 +77,13 @@ final class ConnectionGuard: ChannelDuplexHandler {
         if isStopping, unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
     }
 
-    /// Passes a full close on at once. A close of the output alone starts draining (see `isDraining`), and waits until
-    /// the last answer has been sent.
+    /// A full close happens at once. A close of only the output waits until the last answer has been sent, and from now
+    /// on all input is read and dropped.
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         guard mode == .output else { return context.close(mode: mode, promise: promise) }
         isDraining = true
         context.read()
-        // If the client has closed its half, SwiftNIO turns this half-close into a full close.
+        // This must wait too, because SwiftNIO makes it a full close if the client has already closed its own output.
         closeWhenSent(context, mode: mode, promise: promise)
     }
 

@@ -18,7 +18,7 @@ struct JSONExtent {
         for byte in text {
             switch byte {
             case _ where isEscaped: isEscaped = false
-            case UInt8(ascii: "\\"): isEscaped = isInString
+            case UInt8(ascii: "\\") where isInString: isEscaped = true
             case UInt8(ascii: "\""): isInString.toggle()
             case _ where isInString: break
             case UInt8(ascii: ","): values += 1

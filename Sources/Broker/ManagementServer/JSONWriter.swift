@@ -42,7 +42,8 @@ private final class JSONText {
     /// Begins an object or array with the bracket `start`, and remembers the bracket `end` for closing it. Does nothing
     /// if the value at this level has begun one already, because a value may ask for its container more than once.
     func open(_ start: UInt8, _ end: UInt8, at level: Int) {
-        guard open.count == level else { return }
+        let isFirstRequest = open.count == level
+        guard isFirstRequest else { return }
         bytes.append(start)
         open.append((end, false))
     }
@@ -52,8 +53,8 @@ private final class JSONText {
         while open.count > level, let last = open.popLast() { bytes.append(last.end) }
     }
 
-    /// Begins the next item of the innermost object or array at this level: closes whatever the previous item left
-    /// open, and writes a comma if there was a previous item.
+    /// Begins the next item of the object or array at nesting depth `level`. Closes whatever the previous item left
+    /// open, and writes a comma unless this is the first item.
     func beginItem(at level: Int) {
         close(to: level)
         if open[level - 1].hasItems { bytes.append(UInt8(ascii: ",")) }
@@ -71,8 +72,8 @@ private final class JSONText {
         bytes.append(UInt8(ascii: "\""))
         var value = value
         value.withUTF8 { text in
-            let isPlain = text.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
-            if isPlain { bytes += text } else { writeEscaped(text) }
+            let needsNoEscapes = text.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
+            if needsNoEscapes { bytes += text } else { writeEscaped(text) }
         }
         bytes.append(UInt8(ascii: "\""))
     }

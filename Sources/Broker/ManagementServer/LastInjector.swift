@@ -10,8 +10,8 @@ final class LastInjector: Sendable {
 
     func remember(_ account: Account?) { lastAccount.withLock { $0 = account } }
 
-    /// Looks up an account at the endpoint. If the endpoint fails and the client is on this machine, the last
-    /// injector's account is used instead. Returns nil if there is no such user.
+    /// Looks up an account at the endpoint; nil if there is no such user. If the lookup fails, the user who injected
+    /// the last fault still gets the remembered account, but only from this machine.
     func account(
         of name: String, at endpoint: any Authorizing, for client: APIClient
     ) async throws(EndpointError) -> Account? {

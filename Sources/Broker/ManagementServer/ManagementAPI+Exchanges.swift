@@ -186,8 +186,9 @@ extension ManagementAPI {
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
         // The location is relative to the request's path. Terraform's provider reads the `properties_key` from it.
-        let location = [binding.destination, binding.withPropertiesKey.propertiesKey ?? "~"].map(Self.pathSegment)
-        return APIReply(status: 201, headers: [.location: location.joined(separator: "/")])
+        let propertiesKey = binding.withPropertiesKey.propertiesKey ?? "~"
+        let location = Self.pathSegment(binding.destination) + "/" + Self.pathSegment(propertiesKey)
+        return APIReply(status: 201, headers: [.location: location])
     }
 
     /// Percent-encodes a text for the path of a URL. Unlike `quotedPlus`, it writes a space as "%20" and keeps "~".
@@ -210,24 +211,27 @@ extension ManagementAPI {
         var source = try request.parameter("source")
         if source == "amq.default" { source = "" }
         var bindings: [BindingInfo] = []
-        // `exists` swallows "not found", which leaves the list empty.
-        _ = try await exists { bindings = try await endpoint.bindings(isQueue ? .toQueue(id) : .toExchange(id)) }
+        let destinationExists = try await exists {
+            bindings = try await endpoint.bindings(isQueue ? .toQueue(id) : .toExchange(id))
+        }
+        guard destinationExists else { return [] }
         return bindings.filter { $0.source.exact == source.exact }.listed
     }
 
-    /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode
-    /// it once more or not at all: "a.%252A", "a.%2A" and "a.*" name the same binding.
+    /// The binding whose `properties_key` is in the path. Clients encode that key in different ways, so "a.%252A",
+    /// "a.%2A" and "a.*" all name the binding with the routing key "a.*".
     private func findBinding(_ request: APIRequest) async throws -> BindingInfo {
         // A key is the routing key, "~" and a hash of the arguments; each part is decoded on its own. The parts are
         // compared as bytes, because Swift treats canonically equivalent strings as equal although they name different
         // bindings.
         func decoded(_ key: String) -> [[UInt8]?] {
             key.split(separator: "~", omittingEmptySubsequences: false).map { part in
-                String(part).replacingPlus.percentDecoded.map { Array($0.utf8) }
+                String(part).plusesAsSpaces.percentDecoded.map { Array($0.utf8) }
             }
         }
         let requestedKey = decoded(try request.parameter("key"))
-        return try await findBindings(request).first { $0.propertiesKey.map(decoded) == requestedKey }.orNotFound()
+        let candidates = try await findBindings(request)
+        return try candidates.first { $0.propertiesKey.map(decoded) == requestedKey }.orNotFound()
     }
 }
 

@@ -41,7 +41,7 @@ extension ManagementAPI {
     /// separated by commas.
     func checkProtocolListener(_ request: APIRequest) async throws -> APIReply {
         let names = try request.parameter("protocol").split(separator: ",", omittingEmptySubsequences: false)
-        let requestedProtocols = names.map { Self.protocolNames[$0.lowercased()] ?? $0.lowercased() }
+        let requestedProtocols = names.map { Self.protocolAliases[$0.lowercased()] ?? $0.lowercased() }
         return try await check { thisNode in
             let openProtocols = try await listeners(of: thisNode).compactMap(\.protocol)
             let missingProtocols = requestedProtocols.filter { !openProtocols.contains($0) }
@@ -55,13 +55,13 @@ extension ManagementAPI {
         }
     }
 
-    /// Other names that RabbitMQ accepts for the protocols that Warren has.
-    private static let protocolNames = [
+    /// Maps each alternative protocol name that RabbitMQ accepts to the name that a listener reports.
+    private static let protocolAliases = [
         "amqp091": "amqp", "amqp0.9.1": "amqp", "amqp0-9-1": "amqp", "amqp0_9_1": "amqp", "amqps": "amqp/ssl",
         "http1": "http", "http1.1": "http", "http_api": "http", "management": "http",
     ]
 
-    /// The node's open AMQP and HTTP ports, including those that the user's tags would hide.
+    /// The node's open AMQP and HTTP ports, even if the user may not see them in the overview.
     private func listeners(of thisNode: NodeCondition) async throws -> [Listener] {
         try await unrestricted.overviewWithListeners().listeners.filter { $0.node == thisNode.name }
     }
@@ -136,7 +136,8 @@ extension ManagementAPI {
         ) { queue, thisNode, runningNodes in
             guard let members = queue.members, members.contains(thisNode) else { return false }
             let remainingMembers = (queue.online ?? []).count { $0 != thisNode && runningNodes.contains($0) }
-            return remainingMembers <= members.count / 2
+            let majority = members.count / 2 + 1
+            return remainingMembers < majority
         }
     }
 
@@ -195,7 +196,8 @@ extension ManagementAPI {
             if case .forbidden = error { throw error }
             verdict = .failed(error.message)
         }
-        return try .json(verdict.fields, status: verdict.fields["status"] == "ok" ? 200 : 503)
+        let hasPassed = verdict.fields["status"] == "ok"
+        return try .json(verdict.fields, status: hasPassed ? 200 : 503)
     }
 }
 

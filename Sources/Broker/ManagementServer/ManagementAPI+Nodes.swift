@@ -7,7 +7,7 @@ internal import WarrenManagementModel
     internal import Foundation
 #endif
 
-/// `/api/nodes`, and what a node is able to do.
+/// `/api/nodes`, feature flags and extensions.
 extension ManagementAPI {
     func nodes(_ request: APIRequest) async throws -> APIReply {
         try .json(addingProcessStatistics(to: try await endpoint.nodes()).map(ServedNode.init))
@@ -22,11 +22,12 @@ extension ManagementAPI {
     /// the reply is an empty object with status 200, because Telegraf would otherwise not record that the node is down.
     func memory(_ request: APIRequest) async throws -> APIReply {
         let usedBytes = try await node(named: try request.parameter("name")).memUsed
-        return try .json(usedBytes.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
+        guard let usedBytes else { return try .json([String: JSONValue]()) }
+        return try .json(["memory": ["total": ["allocated": usedBytes]]])
     }
 
-    /// Returns the node with this name, or throws 404. Nagios checks can only ask for "rabbit@HOST", so that name is an
-    /// alias for the answering node if HOST is its host.
+    /// Returns the node with this name, or throws 404. The answering node can also be named "rabbit@" followed by its
+    /// host, because Nagios checks can ask for no other name.
     func node(named name: String) async throws -> NodeInfo {
         let atSignAndHost = endpoint.address.drop { $0 != "@" }
         let isAlias = name == "rabbit" + atSignAndHost
@@ -36,8 +37,8 @@ extension ManagementAPI {
         }.orNotFound()
     }
 
-    /// The endpoint as the node that answers the request, for health checks and metrics. Throws 404 if the endpoint is
-    /// not a node of this process.
+    /// The node that answers the request, which health checks and metrics inspect. Throws 404 if the endpoint is not a
+    /// node of this process.
     func ownNode() throws(APIFailure) -> any NodeInspecting { try (endpoint as? any NodeInspecting).orNotFound() }
 
     /// Adds the process's statistics, such as its open files, to each running node. They are the same for all nodes,
@@ -110,7 +111,7 @@ private struct ServedNode: Encodable {
         var node = node
         node.runQueue = node.runQueue ?? 0
         node.beingDrained = node.beingDrained ?? false
-        // A node without a disk has no limit.
+        // The limit is nil for a node that stores nothing on disk.
         node.diskFreeLimit = node.diskFreeLimit ?? 0
         try node.encode(to: encoder)
         var fields = encoder.container(keyedBy: CodingKeys.self)

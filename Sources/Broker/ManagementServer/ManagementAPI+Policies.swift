@@ -59,8 +59,8 @@ extension ManagementAPI {
             definition: definition)
     }
 
-    /// Throws a 400 error, in RabbitMQ's words, that lists each of the pattern, target and priority that has the wrong
-    /// type.
+    /// Throws a 400 error if `pattern`, `apply-to` or `priority` has the wrong type. The error lists each of them in
+    /// RabbitMQ's words.
     private func checkFieldTypes(ofPolicy body: [String: JSONValue]) throws {
         var problems: [String] = []
         if let pattern = body["pattern"], pattern.stringValue == nil {

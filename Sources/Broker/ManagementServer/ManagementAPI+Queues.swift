@@ -12,17 +12,8 @@ extension ManagementAPI {
     func queues(_ request: APIRequest) async throws -> APIReply {
         let vhost = try await requestedVhost(request)
         let isDescending = request.query["sort_reverse"] == "true"
-        // The field is nil if the endpoint cannot produce the requested order: it knows only some fields, and it cannot
-        // reverse the default order.
-        let field: QueueSortField?
-        if let fieldName = request.query["sort"] {
-            field = QueueSortField(rawValue: fieldName)
-        } else {
-            field = isDescending ? nil : .vhost
-        }
-        // For a paged request that sorts by a common field, the endpoint sorts and describes only the queues on the
-        // page. Any other request needs the whole list.
-        guard let paging = try Paging(request.query), let field else {
+        guard let paging = try Paging(request.query), let field = Self.endpointSortField(for: request) else {
+            // The request needs the whole list: it asks for no page, or for an order that the endpoint cannot produce.
             return try .list(try await allQueues(vhost: vhost), request.query, name: \.name)
         }
         var pageRequest = QueuePageRequest(
@@ -31,6 +22,14 @@ extension ManagementAPI {
         // As in RabbitMQ, a regular expression matches the bytes of a name, not its characters.
         pageRequest.matchesBytes = true
         return try paging.reply(try await endpoint.queues(pageRequest))
+    }
+
+    /// The field by which the endpoint must sort queues for a request. Nil if the endpoint cannot produce the requested
+    /// order, because it can sort by only some fields and cannot reverse the default order.
+    private static func endpointSortField(for request: APIRequest) -> QueueSortField? {
+        if let fieldName = request.query["sort"] { return QueueSortField(rawValue: fieldName) }
+        let reversesDefaultOrder = request.query["sort_reverse"] == "true"
+        return reversesDefaultOrder ? nil : .vhost
     }
 
     /// All queues, sorted by vhost and name.

@@ -37,7 +37,7 @@ extension ManagementAPI {
         return .done
     }
 
-    /// The endpoint as one that manages the replicas of quorum queues. Throws 404 if it cannot do that.
+    /// Returns the endpoint if it can manage the replicas of quorum queues, and throws 404 otherwise.
     private func replicaEndpoint() throws(APIFailure) -> any ReplicaInspecting {
         try (endpoint as? any ReplicaInspecting).orNotFound()
     }

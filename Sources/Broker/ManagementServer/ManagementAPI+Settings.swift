@@ -6,7 +6,8 @@ extension ManagementAPI {
     func has(_ id: Setting.ID) async throws -> Bool {
         let vhost: String? = id.kind.isOfVhost ? id.vhost : nil
         let candidates = try await endpoint.settings([id.kind], vhost: vhost, name: id.name)
-        // The detail is the name of a limit or the exchange of a topic permission. Nil matches any of them.
+        // An ID's `detail` is the name of a limit, or the exchange of a topic permission. Without one, any candidate
+        // matches.
         return candidates.contains { id.detail == nil || $0.id.detail == id.detail }
     }
 
@@ -78,10 +79,12 @@ extension ManagementAPI {
         let isUserLimit = vhost == nil
         guard let number = value.integerValue else {
             let problem = LimitInfo.noNumber(name, value)
-            // Only the error for a vhost's limit begins with "Validation failed".
-            throw isUserLimit ? EndpointError.refused(name, reason: problem) : .invalid(name, problem)
+            if isUserLimit { throw EndpointError.refused(name, reason: problem) }
+            // For a vhost's limit, the reason must begin with "Validation failed", which `invalid` adds.
+            throw EndpointError.invalid(name, problem)
         }
-        let limit = LimitInfo(owner: try vhost ?? request.parameter("user"), name: name, value: number)
+        let owner = try vhost ?? request.parameter("user")
+        let limit = LimitInfo(owner: owner, name: name, value: number)
         try await endpoint.set([isUserLimit ? .userLimit(limit) : .vhostLimit(limit)])
         return .done
     }
@@ -127,8 +130,8 @@ extension ManagementAPI {
 
     // MARK: Parameters
 
-    /// The runtime parameters that match the path's component, vhost and name, as far as the path has them. Warren's
-    /// only runtime parameters are vhost limits and operator policies.
+    /// The runtime parameters, filtered by whichever of component, vhost and name the path contains. Warren's only
+    /// runtime parameters are vhost limits and operator policies.
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
         let component = request.parameters["component"]
         let name = request.parameters["name"]
@@ -147,8 +150,8 @@ extension ManagementAPI {
         try .json(try await findParameters(request).first.orNotFound())
     }
 
-    /// Creates or replaces a runtime parameter. One parameter can stand for several settings, such as all limits of a
-    /// vhost, so the settings that its new value no longer has are removed.
+    /// Creates or replaces a runtime parameter. A parameter may be stored as several settings, such as one for each
+    /// limit of a vhost. Any old setting that the new value does not contain is removed.
     func setParameter(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let parameter = try ParameterInfo(
@@ -166,12 +169,14 @@ extension ManagementAPI {
             if case .refused(_, let reason) = error { throw APIFailure.bad(reason.escapingMarkup) }
             throw error
         }
-        return previousIDs == nil ? .created : .done
+        let isNew = previousIDs == nil
+        return isNew ? .created : .done
     }
 
     func clearParameter(_ request: APIRequest) async throws -> APIReply {
         let parameter = try await findParameters(request).first.orNotFound()
-        try await endpoint.clear(try parameter.settings(in: request.parameter("vhost")).map(\.id))
+        let settingIDs = try parameter.settings(in: request.parameter("vhost")).map(\.id)
+        try await endpoint.clear(settingIDs)
         return .done
     }
 
@@ -188,7 +193,9 @@ extension ManagementAPI {
     }
 
     func setOperatorPolicy(_ request: APIRequest) async throws -> APIReply {
-        try await set(.operatorPolicy(try policy(of: request.json([String: JSONValue].self), request.object())))
+        let body = try request.json([String: JSONValue].self)
+        let id = try request.object()
+        return try await set(.operatorPolicy(try policy(of: body, id)))
     }
 
     func clearOperatorPolicy(_ request: APIRequest) async throws -> APIReply {

@@ -37,8 +37,9 @@ extension ManagementAPI {
     }
 
     func usersWithoutPermissions(_ request: APIRequest) async throws -> APIReply {
-        let usersWithPermissions = Set(
-            try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name.exact))
+        let permissions = try await endpoint.settings([.permission], vhost: nil, name: nil)
+        // The `name` in a permission's ID is that of its user.
+        let usersWithPermissions = Set(permissions.map(\.id.name.exact))
         return try .json(try await usersWithHiddenHashes().filter { !usersWithPermissions.contains($0.name.exact) })
     }
 
@@ -70,9 +71,9 @@ extension ManagementAPI {
         return existing == nil ? .created : .done
     }
 
-    /// Called for a user whose hash is the placeholder `hiddenHash`. Removes the placeholder if a new password is
-    /// given, and otherwise replaces it with the stored hash. Throws 400 if there is no existing user to take the hash
-    /// from.
+    /// Called when a script has sent back the text "(hidden)" as a user's password hash. A new password takes
+    /// precedence. Without one, the user keeps the stored hash. Throws 400 if there is neither a new password nor an
+    /// existing user.
     private func replaceHiddenHash(of user: inout UserInfo, existing: UserInfo?) throws {
         if user.password != nil {
             user.passwordHash = ""

@@ -22,7 +22,8 @@ extension ManagementAPI {
     func injectFault(_ request: APIRequest) async throws -> APIReply {
         let faults = try await injector(for: request)
         let fault = try request.json(Fault.self)
-        // If this fault pauses the last running node, this user must still be able to log in and resume it.
+        // Remember the account, because no node can look it up if this fault pauses the last running one. The user must
+        // still be able to log in and resume that node.
         lastInjector.remember(account)
         do throws(EndpointError) {
             try await faults.inject(fault)
@@ -34,8 +35,8 @@ extension ManagementAPI {
         return .done
     }
 
-    /// The endpoint as one that injects faults. Throws 403 for a client on another machine, and 404 unless the broker
-    /// is a cluster that allows faults.
+    /// Returns the endpoint if this client may use it to inject faults. Throws 403 for a client on another machine, and
+    /// 404 unless the broker is a cluster that allows faults.
     private func injector(for request: APIRequest) async throws -> any FaultInjecting {
         guard request.client.isOnThisMachine else {
             throw APIFailure(
@@ -50,7 +51,7 @@ extension ManagementAPI {
         return faults
     }
 
-    /// The endpoint as one that records a timeline. Throws 404 unless the broker is a cluster.
+    /// Returns the endpoint if it records a timeline, which only a cluster does. Throws 404 otherwise.
     private func recorder() async throws -> any TimelineRecording {
         guard let recorder = endpoint as? any TimelineRecording, try await endpoint.capabilities().recordsTimeline
         else {

@@ -64,7 +64,8 @@ struct ManagementAPI: Sendable {
             let context = APIContext(source: .init(api: self, request: apiRequest, inviteBody: inviteBody))
             return try await middleware.handle(request, context: context) { request, context in
                 // A metrics port requires no login, so it must serve nothing but `/metrics`.
-                guard context.account != nil || apiRequest.path.first == "metrics" else { throw APIFailure.notFound }
+                let isLoggedIn = context.account != nil
+                guard isLoggedIn || apiRequest.path.first == "metrics" else { throw APIFailure.notFound }
                 return try await Self.router.respond(to: request, context: context)
             }
         } catch let failure as APIFailure {
@@ -87,7 +88,8 @@ struct ManagementAPI: Sendable {
             api.account = account
             try await api.authorize(account, for: route.need, vhost: request.parameters["vhost"])
         }
-        let reply = try await route.answer(api)(request)
+        let handler = route.answer(api)
+        let reply = try await handler(request)
         return route.method == .get ? try reply.shaped(by: request.query) : reply
     }
 
@@ -95,10 +97,10 @@ struct ManagementAPI: Sendable {
 
     func overview(_ request: APIRequest) async throws -> APIReply { try .json(try await overviewWithListeners()) }
 
-    /// The endpoint's overview, with the HTTP ports added to its listeners. They are left out for a user without the
-    /// tag `monitoring`.
+    /// The endpoint's overview. For a user with the tag `monitoring`, the HTTP ports are added to its listeners.
     func overviewWithListeners() async throws -> Overview {
         var overview = try await endpoint.overview()
+        // There is no account when Warren itself asks, as in a health check.
         let seesListeners = account?.has(.monitoring) ?? true
         if seesListeners { overview.listeners += httpListeners.all }
         return overview
@@ -195,8 +197,7 @@ struct ManagementAPI: Sendable {
         return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
-    /// Fetches a whole list by asking `fetchPage` for one page of unlimited size. A smaller page would take just as
-    /// long.
+    /// Fetches a whole list, by asking `fetchPage` for a single page of unlimited size.
     func all<Item: Sendable>(
         _ fetchPage: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
     ) async throws -> [Item] {

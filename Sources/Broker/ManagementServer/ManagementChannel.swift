@@ -12,8 +12,8 @@ internal import WarrenServerTLS
 
 /// Prepares the connections of a management port for Hummingbird's request loop.
 ///
-/// Hummingbird's own `HTTP1Channel` has no limit on the bytes that wait to be parsed, and no place for a handler that
-/// sees a request's HTTP version, as ``ConnectionGuard`` must.
+/// This replaces Hummingbird's `HTTP1Channel` for two reasons. That type does not limit the bytes that wait to be
+/// parsed, and it does not let ``ConnectionGuard`` see a request's HTTP version.
 struct ManagementChannel: HTTPChannelHandler {
     typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
 
@@ -29,10 +29,10 @@ struct ManagementChannel: HTTPChannelHandler {
 
     /// Creates one decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed while it
     /// set up the decoder's generic class.
-    private static let firstDecoder: Void = { _ = makeDecoder() }()
+    private static let warmUpDecoder: Void = { _ = makeDecoder() }()
 
     init(api: ManagementAPI, settings: ManagementSettings, tls: ServerTLS?) {
-        Self.firstDecoder
+        Self.warmUpDecoder
         self.api = api
         self.settings = settings
         self.tls = tls
@@ -94,15 +94,16 @@ struct ManagementChannel: HTTPChannelHandler {
         }
         // A client that got no "100 Continue" may or may not send the body. The connection must then be closed, because
         // it is unknown where the next request starts.
-        let isBodyUninvited = awaitsContinue.load(ordering: .relaxed)
-        if isBodyUninvited || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
+        let stillAwaitsContinue = awaitsContinue.load(ordering: .relaxed)
+        if stillAwaitsContinue || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
         response.headers[.date] = Self.date(time(nil))
         response.headers[.server] = "Warren"
-        try await writer.write(response: response.head, body: request.method == .head ? ResponseBody() : response.body)
-        guard isBodyUninvited else { return }
+        let body = request.method == .head ? ResponseBody() : response.body
+        try await writer.write(response: response.head, body: body)
+        guard stillAwaitsContinue else { return }
         channel.close(mode: .output, promise: nil)
         try await channel.closeFuture.get()
-        // Ends the request loop.
+        // Throwing stops Hummingbird from waiting for another request on this connection.
         throw ChannelError.outputClosed
     }
 

@@ -16,13 +16,12 @@ package typealias ServedEndpoint = Inspecting & Administering & Configuring & Au
 /// await listener.stop()
 /// ```
 package final class ManagementListener: Sendable {
-    /// Where it listens.
     package let host: String
     /// The port that it is bound to, never 0.
     package let port: Int
-    /// Whether it speaks HTTPS.
     package let isEncrypted: Bool
-    /// The server is used without Hummingbird's `Application`, whose date cache wakes an idle process every second.
+    /// A bare server is used instead of Hummingbird's `Application`, because that type's date cache would wake an idle
+    /// process every second.
     private let server: Server<ManagementChannel>
     private let running: Task<Void, any Error>
     /// Removes the port from the listeners that the overview shows.
@@ -112,7 +111,7 @@ package struct ManagementListenError: Error, Hashable, CustomStringConvertible {
     /// The port asked for.
     package let port: Int
     package let reason: String
-    /// Whether something else listens there.
+    /// Whether the port is already in use.
     package let isTaken: Bool
 
     package init(host: String, port: Int, reason: String, isTaken: Bool) {

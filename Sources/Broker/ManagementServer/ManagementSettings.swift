@@ -10,7 +10,7 @@ package struct ManagementSettings: Sendable {
     package var bodies: RequestBodies
     /// Whether the port answers only `/metrics`, and asks for no login, as RabbitMQ's port 15692 does.
     package var servesOnlyMetrics = false
-    /// The ports that are open with these settings, or with copies of them.
+    /// The open HTTP ports, which the overview lists. All copies of these settings share this object.
     let listeners = HTTPListeners()
     /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
     var idleTimeout = Duration.seconds(60)
@@ -23,7 +23,7 @@ package struct ManagementSettings: Sendable {
     /// Remembers who injected the last fault, for all ports that share these settings.
     let lastInjector = LastInjector()
 
-    /// Creates settings. By default only "localhost" and this machine's own name are accepted as host names.
+    /// By default, only "localhost" and this machine's own name are accepted as host names.
     package init(hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {
         self.hostNames = hostNames
         self.bodies = bodies

@@ -31,7 +31,8 @@ struct Paging {
     func reply<Item: Encodable>(_ page: Page<Item>) throws(APIFailure) -> APIReply {
         let count = page.filteredCount
         let precedingPages = self.page - 1
-        guard precedingPages <= count / size else {
+        let fullPages = count / size
+        guard precedingPages <= fullPages else {
             throw APIFailure(
                 status: 400, error: "page_out_of_range",
                 reason: "Page out of range, page: \(self.page) page size: \(size), len: \(count)")
@@ -58,8 +59,8 @@ extension APIReply {
             matchingItems = order.positions(of: json.items ?? []).map { matchingItems[$0] }
         }
         // A regular expression has been applied above; a plain name filter is applied here.
-        let request = ListRequest(
-            page: paging.page, pageSize: paging.size, nameFilter: paging.usesRegex ? "" : paging.name)
+        let substringFilter = paging.usesRegex ? "" : paging.name
+        let request = ListRequest(page: paging.page, pageSize: paging.size, nameFilter: substringFilter)
         var page = request.page(of: matchingItems, name: name, vhost: { _ in nil })
         page.totalCount = items.count
         return try paging.reply(page)

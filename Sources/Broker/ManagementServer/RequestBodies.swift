@@ -9,10 +9,9 @@ package final class RequestBodies: Sendable {
 
     private let reservedBytes = Atomic<Int>(0)
 
-    /// Creates a counter with no memory reserved.
     package init() {}
 
-    /// Bytes that all bodies take now.
+    /// The memory that the bodies of all current requests take together.
     package var bytes: Int { reservedBytes.load(ordering: .relaxed) }
 
     /// Reserves memory for more bytes; false if the limit is reached.
@@ -24,6 +23,5 @@ package final class RequestBodies: Sendable {
         return true
     }
 
-    /// Releases memory that `reserve` has reserved.
     func release(_ count: Int) { reservedBytes.subtract(count, ordering: .relaxed) }
 }

@@ -16,7 +16,7 @@ struct RequestedOrder {
     func positions(of items: [WrittenJSON]) -> [Int] {
         var positions = Array(items.indices)
         if !field.isEmpty {
-            let keys = items.map { Key($0[field]) }
+            let keys = items.map { item in Key(item[field]) }
             positions.sort { keys[$0] < keys[$1] }
         }
         return isReversed ? positions.reversed() : positions
@@ -51,7 +51,8 @@ struct RequestedOrder {
 
         static func < (left: Key, right: Key) -> Bool {
             guard left.rank == right.rank else { return left.rank < right.rank }
-            return left.rank == .number ? left.number < right.number : left.bytes.lexicographicallyPrecedes(right.bytes)
+            if left.rank == .number { return left.number < right.number }
+            return left.bytes.lexicographicallyPrecedes(right.bytes)
         }
     }
 }

@@ -22,12 +22,14 @@ extension ASN1Node {
         var numbers: [UInt128] = []
         var number: UInt128 = 0
         for byte in bytes {
-            guard number.leadingZeroBitCount >= 7 else { throw ASN1Error.invalidASN1Object(reason: "number too large") }
+            let hasRoomForSevenBits = number.leadingZeroBitCount >= 7
+            guard hasRoomForSevenBits else { throw ASN1Error.invalidASN1Object(reason: "number too large") }
             number = number << 7 | UInt128(byte & 0x7F)
             let isLastByteOfNumber = byte < 0x80
             guard isLastByteOfNumber else { continue }
             if numbers.isEmpty {
-                // The first number encodes two arcs as 40 * first + second, and the first arc is at most 2.
+                // The first encoded number holds the first two dotted numbers (arcs), as 40 * first + second. The first
+                // arc is at most 2.
                 let firstArc = min(number / 40, 2)
                 numbers += [firstArc, number - 40 * firstArc]
             } else {

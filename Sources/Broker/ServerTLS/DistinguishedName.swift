@@ -4,12 +4,13 @@ internal import SwiftASN1
 /// expose their names.
 struct DistinguishedName {
     private struct Attribute {
-        /// An object identifier with dots.
+        /// The attribute's object identifier, such as "2.5.4.3" for the common name.
         let type: String
         let value: ASN1Node
     }
 
-    /// The relative names in the order of the certificate; each is a set of attributes.
+    /// The comma-separated parts of the name, in the certificate's order. A part usually has a single attribute, such
+    /// as "O=Example".
     private let parts: [[Attribute]]
 
     /// The names in a certificate (RFC 5280 §4.1).
@@ -77,7 +78,8 @@ struct DistinguishedName {
             let isLeadingHash = character == "#" && index == 0
             let isAtEdge = index == 0 || index == lastIndex
             let isOuterSpace = character == " " && isAtEdge
-            let isSpecial = #""+,;<>\"#.contains(character) || isLeadingHash || isOuterSpace
+            let isAlwaysEscaped = #""+,;<>\"#.contains(character)
+            let isSpecial = isAlwaysEscaped || isLeadingHash || isOuterSpace
             return isSpecial ? "\\\(character)" : "\(character)"
         }.joined()
     }

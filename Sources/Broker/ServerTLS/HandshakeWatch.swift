@@ -9,7 +9,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     /// The time limit for the TLS handshake. It equals that of the AMQP handshake.
-    static let seconds: Int64 = 10
+    static let timeoutSeconds: Int64 = 10
 
     private enum Phase { case shakingHands, admitted, refused }
 
@@ -27,8 +27,8 @@ final class HandshakeWatch: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         address = context.remoteAddress?.ipAddress ?? address
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(Self.seconds)) {
-            self.refuse("it has not finished the TLS handshake within \(Self.seconds) s", context)
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(Self.timeoutSeconds)) {
+            self.refuse("it has not finished the TLS handshake within \(Self.timeoutSeconds) s", context)
         }
         context.fireChannelActive()
     }
@@ -107,7 +107,8 @@ final class HandshakeWatch: ChannelInboundHandler {
         deadline = nil
     }
 
-    /// Maps BoringSSL's error names to explanations for the operator. SwiftNIO SSL exposes these names only as text.
+    /// Maps BoringSSL's error names to explanations for the operator, in which "it" is the client. SwiftNIO SSL exposes
+    /// these names only as text.
     private static let reasons: [(names: [String], text: String)] = [
         (
             ["WRONG_VERSION_NUMBER", "HTTP_REQUEST", "HTTPS_PROXY_REQUEST"],
@@ -120,7 +121,8 @@ final class HandshakeWatch: ChannelInboundHandler {
             ["CERTIFICATE_VERIFY_FAILED"],
             "its certificate is not signed by a trusted authority, is not valid now, or is not for clients"
         ),
-        // With TLS 1.3, OpenSSL sends its alert unencrypted where BoringSSL expects an encrypted one.
+        // An OpenSSL client that rejects the certificate under TLS 1.3 sends its alert unencrypted, and BoringSSL then
+        // fails to decrypt it.
         (
             ["DECRYPTION_FAILED_OR_BAD_RECORD_MAC"],
             "it broke off the TLS handshake; probably it does not trust the broker's certificate"

@@ -11,11 +11,12 @@ internal import Synchronization
 /// try tls.reload()   // after the files were renewed
 /// ```
 package final class ServerTLS: Sendable {
-    /// When the certificates in use expire, in seconds since 1970, in the order of their files.
+    /// The times at which the certificates in use expire, in seconds since 1970. Each list is in the order of its PEM
+    /// file.
     package struct Expiry: Hashable, Sendable {
         /// The server's own certificate, then its intermediate ones; never empty.
         package let certificates: [Int]
-        /// The authorities of the clients' certificates.
+        /// The certificate authorities that sign the clients' certificates.
         package let authorities: [Int]
 
         /// The expiry time of the server's own certificate, in ISO 8601 format.
@@ -40,7 +41,6 @@ package final class ServerTLS: Sendable {
         files = Mutex(try TLSFiles(options))
     }
 
-    /// When the certificates in use expire.
     package var expiry: Expiry { files.withLock { $0.expiry } }
 
     /// Reads the files again, for new connections; open connections stay as they are. If a file cannot be used or the
@@ -66,7 +66,8 @@ package final class ServerTLS: Sendable {
 extension ChannelHandlerContext {
     /// Closes the socket at once without sending TLS's `close_notify`, as if the process had exited.
     package func closeBeneathTLS() {
-        // Closing from the TLS handler's context bypasses that handler. A plain connection has no TLS handler.
+        // A close that starts at the TLS handler's context goes straight to the socket, without passing through that
+        // handler. A plain connection has no such handler.
         let tls = try? pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)
         (tls ?? self).close(promise: nil)
     }

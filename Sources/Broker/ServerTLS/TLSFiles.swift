@@ -4,7 +4,7 @@ internal import NIOSSL
 
 /// A file of ``TLSOptions`` cannot be used.
 package struct TLSFileError: Error, Hashable, CustomStringConvertible {
-    /// The file, what is wrong with it, and what to do. Never any of its contents.
+    /// Names the file, what is wrong with it, and what to do. It never quotes the file's contents.
     package let description: String
 
     init(_ description: String) { self.description = description }
@@ -84,7 +84,8 @@ struct TLSFiles: Sendable {
             return try NIOSSLPrivateKey(bytes: bytes, format: .pem) { setPassphrase in setPassphrase(passphrase ?? []) }
         } catch {
             // Both PEM forms of an encrypted key have this word in a header (RFC 7468 §11, RFC 1421 §4.6.1.1).
-            guard bytes.contains("ENCRYPTED".utf8) else {
+            let isEncrypted = bytes.contains("ENCRYPTED".utf8)
+            guard isEncrypted else {
                 throw TLSFileError(
                     "the key file \(options.key) holds no private key, or a damaged one. "
                         + "Use a PEM file, with a line such as -----BEGIN PRIVATE KEY-----")
@@ -121,6 +122,7 @@ struct TLSFiles: Sendable {
         }
         let data: Data?
         do {
+            // One byte more than the limit is enough to tell that the file is too large.
             data = try file.read(upToCount: maxBytes + 1)
         } catch {
             throw failure("cannot be read: \(error.localizedDescription)")

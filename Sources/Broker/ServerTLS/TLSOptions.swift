@@ -10,13 +10,13 @@ package struct TLSOptions: Sendable {
         case off
     }
 
-    /// How clients prove who they are.
+    /// How the server checks the certificates of its clients.
     package struct Clients: Sendable {
         /// The file with the root certificates of the authorities that sign the clients' certificates.
         package var authorities: String
         /// Whether a client without a certificate is refused. A client with a bad one is always refused.
         package var needCertificate: Bool
-        /// Which user a certificate stands for.
+        /// Which part of a client's certificate is taken as its user name.
         package var login: Login
 
         /// By default, a certificate is optional and its whole subject names the user.

@@ -81,7 +81,6 @@ package final class ClusterDirectory: Sendable {
         hasBegun.withLock { $0 = true }
     }
 
-    /// The directory of a node.
     package func path(of node: String) -> String { path + "/" + node }
 
     /// Whether a node has lost its journal, which means that it has none although more than half of the nodes have one.
@@ -108,7 +107,6 @@ package final class ClusterDirectory: Sendable {
         return majorityHasJournal && !withJournal.contains(node)
     }
 
-    /// The nodes that have a journal.
     private func nodesWithJournal() throws(StorageError) -> [String] {
         var nodes: [String] = []
         for member in members where SystemCall.exists(path(of: member)) {
@@ -139,9 +137,8 @@ package final class ClusterDirectory: Sendable {
         guard SystemCall.exists(name) else { return nil }
         let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
         let fields = text.split(whereSeparator: \.isWhitespace)
-        guard let count = fields.first.flatMap({ Int($0) }), count > 1,
-            fields.dropFirst().allSatisfy({ $0 == firstStartMarker })
-        else {
+        let isRestValid = fields.dropFirst().allSatisfy { $0 == firstStartMarker }
+        guard let count = fields.first.flatMap({ Int($0) }), count > 1, isRestValid else {
             throw StorageError(
                 "\(name) does not hold the number of a cluster's nodes. Restore it, or choose another directory with --data."
             )

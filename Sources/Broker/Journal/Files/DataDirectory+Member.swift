@@ -5,8 +5,8 @@ extension DataDirectory {
     /// Increases this node's incarnation, a number that identifies its current run, and returns it once it is on disk.
     /// Other nodes use the incarnation to tell one run of this node from the next.
     ///
-    /// - Parameter floor: The time in seconds. The new incarnation is higher, so that none is reused even if the file
-    ///   was lost or restored from an old copy.
+    /// - Parameter floor: A number that the new incarnation must exceed. Pass the current time in seconds, so that no
+    ///   incarnation is reused even if the file was lost or restored from an old copy.
     /// - Throws: `StorageError` if the previous incarnation cannot be read or the new one cannot be written.
     package func raiseIncarnation(above floor: UInt64 = 0) throws(StorageError) -> UInt64 {
         let name = Self.incarnationName(path)

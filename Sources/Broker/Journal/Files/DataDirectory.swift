@@ -61,6 +61,7 @@ package final class DataDirectory: Sendable {
 
     /// Creates a directory and any missing parent directories.
     static func make(_ path: String) throws(StorageError) {
+        // The loop puts a slash before each component, so an absolute path starts from the empty string.
         var directory = path.hasPrefix("/") ? "" : "."
         for component in path.split(separator: "/") {
             let parent = directory + "/"
@@ -112,7 +113,6 @@ package final class DataDirectory: Sendable {
         return Int(clamping: UInt64(fileSystem.f_bavail) &* UInt64(fileSystem.f_frsize))
     }
 
-    /// The file of a segment.
     func file(of segment: UInt64) -> String { Self.file(of: segment, in: path) }
 
     /// The path of a segment's file, whose name is the segment's number padded to eight digits.
@@ -161,8 +161,8 @@ package final class DataDirectory: Sendable {
             do throws(StorageError) {
                 bytes = try SystemCall.read(name, atMost: limit)
             } catch {
-                // A running node may have removed this segment since the listing. In that case a later segment
-                // exists.
+                // Ignore the error if the file is gone. A running node may have removed the segment since the listing,
+                // and the caller then finds a later one.
                 guard !SystemCall.exists(name) else { throw error }
                 break
             }
@@ -246,14 +246,12 @@ package final class DataDirectory: Sendable {
         return preallocatedFiles + tornFiles
     }
 
-    /// The error message for damage in the journal.
     func storageError(for damage: JournalDamage) -> StorageError {
         StorageError(
             "\(file(of: damage.segment)) is damaged at byte \(damage.offset): \(damage.reason). Nothing was changed. Restore "
                 + "\(path) from a copy, or start with --salvage to go on without what cannot be read.")
     }
 
-    /// The error message for a lost journal.
     package var missingJournalError: StorageError {
         StorageError(
             "\(path) holds no journal, though the rest of the cluster has been used. Restore it from a copy, or start with "

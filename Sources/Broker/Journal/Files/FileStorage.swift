@@ -29,7 +29,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Whether the owner has ended. Nothing is written and no callback is called after that.
     private let isAbandoned = Atomic(false)
 
-    /// This property and the next three are accessed only on the writer thread, or after that thread has ended.
+    /// `file`, `fileName`, `failure` and `unsynced` are accessed only on the writer thread, or after it has ended.
     private var file: Int32 = -1
     private var fileName = ""
     private var failure: StorageError?
@@ -53,7 +53,6 @@ package final class FileStorage: Storage, @unchecked Sendable {
         prepareNextSegment()
     }
 
-    /// Always true, because the records are stored in files.
     package var keepsBytes: Bool { true }
 
     /// Free bytes in the file system for this user.
@@ -169,10 +168,11 @@ package final class FileStorage: Storage, @unchecked Sendable {
         if file >= 0 { closeFile() }
         fileName = directory.file(of: segment)
         // The prepared file becomes the segment. If it is not ready, the segment is a new file that grows.
-        if rename(preparedName, fileName) < 0 {
-            file = try SystemCall.open(fileName, O_RDWR | O_CREAT | O_EXCL, doing: "made")
-        } else {
+        let hasPreparedFile = rename(preparedName, fileName) == 0
+        if hasPreparedFile {
             file = try SystemCall.open(fileName, O_RDWR, doing: "opened")
+        } else {
+            file = try SystemCall.open(fileName, O_RDWR | O_CREAT | O_EXCL, doing: "made")
         }
         if sync == .always { try SystemCall.syncDirectory(directory.path) }
         prepareNextSegment()

@@ -12,7 +12,7 @@ internal import WarrenBasics
 ///     32  position         8 bytes   of the journal, where the batch begins
 ///     40  durable          8 bytes   the position known to be durable when the batch was handed over
 struct BatchHeader {
-    /// "WRNJ".
+    /// The bytes "WRNJ" as a little-endian number. Every batch begins with them.
     static let magic: UInt32 = 0x4A4E_5257
     static let byteCount = 48
     /// Bytes of the magic and the checksum, which the checksum does not cover.

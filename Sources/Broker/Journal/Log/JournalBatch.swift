@@ -12,7 +12,7 @@ public final class JournalBatch: @unchecked Sendable {
     /// Bytes in use, the header included.
     @exclusivity(unchecked) public private(set) var byteCount = BatchHeader.byteCount
 
-    /// Records added since the batch was empty.
+    /// The number of records in the batch.
     @exclusivity(unchecked) public private(set) var recordCount = 0
 
     /// The number of the segment that the batch is written to.

@@ -58,10 +58,10 @@ package final class JournalFetch: @unchecked Sendable {
         var pieceCount = 1
         for index in sortedIndices.dropFirst() {
             let piece = pieces[index]
-            guard piece.location.segment == firstPiece.location.segment,
-                piece.location.offset <= endOffset + Self.gapBytes,
-                Self.end(of: piece) - firstPiece.location.offset <= Self.spanBytes
-            else { break }
+            guard piece.location.segment == firstPiece.location.segment else { break }
+            let isNearby = piece.location.offset <= endOffset + Self.gapBytes
+            let fitsIntoRead = Self.end(of: piece) - firstPiece.location.offset <= Self.spanBytes
+            guard isNearby, fitsIntoRead else { break }
             endOffset = max(endOffset, Self.end(of: piece))
             pieceCount += 1
         }
@@ -92,7 +92,7 @@ package final class JournalFetch: @unchecked Sendable {
         }
     }
 
-    /// Reads a span into a new buffer; returns the buffer's index.
+    /// Reads up to `count` bytes from `start` into a new element of `buffers`, and returns that element's index.
     private func readIntoNewBuffer(
         _ start: JournalLocation, _ count: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int

@@ -7,7 +7,7 @@ public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     /// The segment's number in the upper 32 bits, and the offset in the lower 32 bits. 0 means no location.
     public let rawValue: UInt64
 
-    /// The location that a raw value stands for.
+    /// Unpacks a location from its `rawValue`, without checking that a record is there.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -21,7 +21,7 @@ public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     /// Stands for no location. Segments are numbered from 1, so no record has it.
     public static let none = JournalLocation(rawValue: 0)
 
-    /// Number of the segment.
+    /// The number in the name of the segment's file. Segments are numbered from 1.
     @inlinable
     public var segment: UInt64 { rawValue >> 32 }
 

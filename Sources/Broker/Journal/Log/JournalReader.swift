@@ -8,12 +8,12 @@ package struct RecoveredJournal: Hashable, Sendable {
     package var lastSegment: UInt64 = 0
     /// The sequence number of the next batch.
     package var nextSequence: UInt64 = 1
-    /// Bytes in use of each segment, by number.
+    /// The size of each segment, in ascending order of segment number.
     package var segments: [SegmentSize] = []
     /// The damaged places that were skipped in salvage mode.
     package var damage: [JournalDamage] = []
 
-    /// A journal that has not begun.
+    /// Creates the state of a journal that has never been written to.
     package init() {}
 }
 
@@ -35,7 +35,6 @@ package struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible
     package var segment: UInt64
     /// The first byte of the batch that cannot be read.
     package var offset: Int
-    /// What is wrong with the batch.
     package var reason: String
 
     package init(segment: UInt64, offset: Int, reason: String) {
@@ -222,11 +221,12 @@ package struct JournalReader {
         var candidateOffset = offset + 8
         while candidateOffset + BatchHeader.byteCount <= bytes.count {
             let candidatePosition = expectedPosition.map { $0 &+ UInt64(candidateOffset - offset) }
-            if let header = BatchHeader(bytes, at: candidateOffset),
-                candidatePosition == nil || header.position == candidatePosition,
-                case .whole = batch(at: candidateOffset, of: bytes, segment)
-            {
-                return candidateOffset
+            if let header = BatchHeader(bytes, at: candidateOffset) {
+                // The position cannot be checked if an earlier part of the journal is missing.
+                let isPositionPlausible = candidatePosition == nil || header.position == candidatePosition
+                if isPositionPlausible, case .whole = batch(at: candidateOffset, of: bytes, segment) {
+                    return candidateOffset
+                }
             }
             candidateOffset += 8
         }

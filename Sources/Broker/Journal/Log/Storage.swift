@@ -27,15 +27,13 @@ package protocol Storage: AnyObject {
 }
 
 extension Storage {
-    /// Nil by default, which means that the free space is unknown.
     package var freeBytes: Int? { nil }
 }
 
 /// An error of the storage that keeps a journal: what is wrong, where, and what to do.
 package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Whether the storage is full.
     package let isFull: Bool
-    /// One or two sentences for a person.
+    /// The message to show to the user: what is wrong, and what to do about it.
     package let description: String
 
     package init(_ description: String, isFull: Bool = false) {
@@ -46,13 +44,10 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
 
 /// Storage for a node without durability: it keeps nothing, and reports every batch as durable at once.
 package final class VolatileStorage: Storage {
-    /// Makes a storage that keeps nothing.
     package init() {}
 
-    /// Always false, because nothing is stored.
     package var keepsBytes: Bool { false }
 
-    /// Completes at once.
     package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) { completed(nil) }
 
     /// Does nothing: there are no segments.

@@ -7,7 +7,7 @@ public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
     /// The segment in the upper 32 bits, the byte in the lower.
     public let rawValue: UInt64
 
-    /// The position that a raw value stands for.
+    /// Unpacks a position from its `rawValue`, without checking that a record is there.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -16,7 +16,7 @@ public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
         rawValue = UInt64(truncatingIfNeeded: segment) << 32 | UInt64(truncatingIfNeeded: offset)
     }
 
-    /// Index of the segment.
+    /// The segment's slot in `VolatileSegments`. Slots are reused, so this says nothing about the record's age.
     @inlinable
     public var segment: Int { Int(truncatingIfNeeded: rawValue >> 32) }
 

@@ -16,7 +16,7 @@ public final class VolatileSegments {
     static let sparesKept = 8
     @usableFromInline static let headerBytes = 8
 
-    /// The bytes before each record.
+    /// The reference count and size that are stored directly before each record.
     @usableFromInline @frozen
     struct Header: BitwiseCopyable {
         @usableFromInline var references: UInt32
@@ -98,7 +98,7 @@ public final class VolatileSegments {
         segments[record.segment].base.unsafelyUnwrapped + record.offset + Self.headerBytes
     }
 
-    /// Adds `count` references.
+    /// Adds `count` references, each of which must be dropped with `release`.
     @inlinable
     public func retain(_ record: RecordPosition, by count: UInt32 = 1) {
         let start = bytes(of: record) - Self.headerBytes
@@ -107,7 +107,7 @@ public final class VolatileSegments {
         start.storeBytes(of: header, as: Header.self)
     }
 
-    /// How many references hold the record.
+    /// The record's reference count. It is 1 after `allocate`.
     @inlinable
     public func references(to record: RecordPosition) -> UInt32 {
         (bytes(of: record) - Self.headerBytes).load(as: Header.self).references

@@ -20,7 +20,6 @@ final class ChangeSignal: Sendable {
         for continuation in waiting { continuation.resume() }
     }
 
-    /// Waits until the condition is true.
     func wait(until condition: @Sendable () -> Bool) async {
         while true {
             let version = state.withLock { $0.version }
@@ -47,8 +46,7 @@ final class AsyncLock: Sendable {
 
     private let state = Mutex(State())
 
-    /// Waits until the lock is free, and acquires it.
-    func enter() async {
+    func acquire() async {
         await withCheckedContinuation { continuation in
             let isFree = state.withLock { state in
                 if state.isTaken {
@@ -62,8 +60,7 @@ final class AsyncLock: Sendable {
         }
     }
 
-    /// Releases the lock.
-    func leave() {
+    func release() {
         let next = state.withLock { state -> CheckedContinuation<Void, Never>? in
             // The lock passes directly to the next task, so it stays taken.
             if !state.waiting.isEmpty { return state.waiting.removeFirst() }

@@ -3,7 +3,7 @@ internal import Synchronization
 internal import WarrenEngine
 internal import WarrenManagementModel
 
-/// Events of a cluster's nodes and links, as seen from outside the nodes.
+/// The events that the cluster records about its nodes and links, such as a crash or a cut link.
 final class ClusterEvents: Sendable {
     private let events = Mutex<[ClusterTimeline.Event]>([])
     /// The maximum number of events that are kept; the oldest is dropped first.
@@ -27,7 +27,7 @@ final class ClusterEvents: Sendable {
         }
     }
 
-    /// Events since a moment, oldest first.
+    /// The events at or after `start`, oldest first.
     func since(_ start: Instant) -> [ClusterTimeline.Event] {
         events.withLock { $0.filter { $0.at >= start.milliseconds } }
     }

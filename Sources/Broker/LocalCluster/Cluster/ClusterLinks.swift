@@ -13,9 +13,9 @@ final class ClusterLinks: Sendable {
 
     private struct State {
         var links: [Link]
-        /// Whether each node has started and not ended, at the index of its number minus 1.
+        /// Whether each node is running or paused. Node 1 is at index 0.
         var isAlive: [Bool]
-        /// The number that was given to the most recent opening of any link (see `PeerInbox.Parcel.Content.opened`).
+        /// How often any link has been opened. Each opening of a link takes the new count as its ID.
         var lastOpening: UInt64 = 0
     }
 
@@ -35,7 +35,6 @@ final class ClusterLinks: Sendable {
 
     var all: [Link] { state.withLock { $0.links } }
 
-    /// A node's number together with its inbox.
     private func linkEnd(_ number: UInt32) -> PeerInbox.LinkEnd { (number, inboxes[Int(number) - 1]) }
 
     // MARK: Nodes
@@ -53,7 +52,8 @@ final class ClusterLinks: Sendable {
     func ended(_ number: UInt32, isGraceful: Bool = false) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = false
-            for index in state.links.indices { updateOpenState(index, &state, stopped: isGraceful ? number : nil) }
+            let gracefullyStoppedNode = isGraceful ? number : nil
+            for index in state.links.indices { updateOpenState(index, &state, stopped: gracefullyStoppedNode) }
         }
         inboxes[Int(number) - 1].clear()
     }
@@ -80,7 +80,7 @@ final class ClusterLinks: Sendable {
     /// Resets a link on which too many bytes are waiting, by closing and reopening it.
     func overflowed(_ one: UInt32, _ other: UInt32) {
         state.withLock { state in
-            for index in state.links.indices where state.links[index].has(one, other) {
+            for index in state.links.indices where state.links[index].connects(one, other) {
                 guard state.links[index].isOpen else { continue }
                 close(index, &state)
                 updateOpenState(index, &state)
@@ -94,7 +94,7 @@ final class ClusterLinks: Sendable {
         let link = state.links[index]
         let areBothAlive = state.isAlive[Int(link.ends.low) - 1] && state.isAlive[Int(link.ends.high) - 1]
         let shouldBeOpen = areBothAlive && !link.isCut
-        guard shouldBeOpen != link.isOpen else { return }
+        if link.isOpen == shouldBeOpen { return }
         guard shouldBeOpen else { return close(index, &state, stopped: stopped) }
         state.lastOpening += 1
         state.links[index].isOpen = true
@@ -109,9 +109,7 @@ final class ClusterLinks: Sendable {
 }
 
 extension ClusterLinks.Link {
-    /// Whether a node is at one of its ends.
-    func has(_ number: UInt32) -> Bool { ends.low == number || ends.high == number }
+    func touches(_ number: UInt32) -> Bool { ends.low == number || ends.high == number }
 
-    /// Whether it is the link between two nodes.
-    func has(_ one: UInt32, _ other: UInt32) -> Bool { has(one) && has(other) && one != other }
+    func connects(_ one: UInt32, _ other: UInt32) -> Bool { touches(one) && touches(other) && one != other }
 }

@@ -16,8 +16,8 @@ struct NodePort: Sendable {
 
 /// The listener on an AMQP port of a cluster node. Use it only on that node's event loop.
 ///
-/// While the node does not serve, its port is closed: connections are refused at once, and clients go on to the next
-/// node. Accepting and then closing them would look like a faulty broker.
+/// The port is closed while the node is not serving clients, so they are refused at once and try the next node. If
+/// connections were accepted and then closed, the broker would look faulty.
 final class ClusterListener {
     private let port: NodePort
     private let eventLoop: any EventLoop
@@ -40,8 +40,8 @@ final class ClusterListener {
 
     var isOpen: Bool { channel != nil }
 
-    /// Opens the port for the driver's node, or closes the port if `driver` is nil. If the port is just being opened,
-    /// that finishes first.
+    /// Opens the port and passes its connections to `driver`, or closes the port if `driver` is nil. An attempt to open
+    /// the port that is already under way finishes first.
     func serve(_ driver: NodeDriver?) {
         self.driver = driver
         updatePort()
@@ -50,11 +50,13 @@ final class ClusterListener {
     /// Opens the port if there is a driver, and closes it if there is none. While an attempt to open is under way, this
     /// does nothing: `finishOpening` deals with any change.
     private func updatePort() {
-        if let driver, channel == nil, !isOpening { return open(driver) }
-        guard driver == nil, let openChannel = channel else { return }
-        channel = nil
-        openChannel.close(promise: nil)
-        changed()
+        if let driver {
+            if !isOpen, !isOpening { open(driver) }
+        } else if let openChannel = channel {
+            channel = nil
+            openChannel.close(promise: nil)
+            changed()
+        }
     }
 
     private func open(_ driver: NodeDriver) {
@@ -71,7 +73,7 @@ final class ClusterListener {
         isOpening = false
         switch result {
         case .success(let channel):
-            // The node may have ended meanwhile, or been started again.
+            // If the node has stopped serving or has restarted meanwhile, this listener belongs to an outdated driver.
             guard driver === openingDriver else {
                 channel.close(promise: nil)
                 return updatePort()

@@ -4,7 +4,6 @@ internal import WarrenJournal
 
 /// Options of a cluster that runs in this process.
 package struct ClusterOptions: Sendable {
-    /// The maximum number of nodes in a cluster.
     package static let maxNodes = 7
 
     /// The number of nodes, from 2 to ``maxNodes``. No node serves clients unless more than half of them are up.
@@ -35,7 +34,7 @@ package struct ClusterOptions: Sendable {
         self.allowsFaults = allowsFaults
     }
 
-    /// The names of the nodes, in order.
+    /// The names of the nodes, from "warren1@localhost" upwards.
     package var names: [String] { (1...nodes).map { "warren\($0)@localhost" } }
 }
 
@@ -55,13 +54,13 @@ extension ClusterOptions {
 
 /// Settings that all nodes of a cluster share.
 struct LocalNodeSettings: @unchecked Sendable {
-    /// The configuration of each node, except for its name and seed. It has no storage.
+    /// The configuration that each node starts from. A node then gets its own name, seed and storage.
     let template: NodeConfiguration
     let names: [String]
     let directory: ClusterDirectory
     let data: DataOptions
 
-    /// The configuration of a node, the same at each start.
+    /// The template with the node's own name and seed. These stay the same when the node restarts.
     func configuration(of number: UInt32) -> NodeConfiguration {
         var configuration = template
         configuration.name = names[Int(number) - 1]

@@ -1,13 +1,14 @@
 internal import WarrenEngine
 
-/// One node's ends of its links: delivers received parcels to the node and sends the node's bytes to its peers.
+/// Connects one node to its peers. It passes the node what has arrived in its inbox, and puts what the node sends into
+/// the peers' inboxes.
 final class LinkEnds: ClusterTransport {
     private let number: UInt32
     private let inboxes: [PeerInbox]
     private let links: ClusterLinks
     private let clock: () -> Instant
-    /// For each peer, the number that identifies the link's current opening (see `PeerInbox.Parcel.Content.opened`), as
-    /// far as this node has been told. It is 0 while the link is closed.
+    /// For each peer, the ID that its link got when it was last opened; 0 while the link is closed. Bytes are sent with
+    /// this ID, so that the peer's inbox can drop them if the link has been reset since.
     private var openings: [UInt64]
 
     init(_ number: UInt32, _ inboxes: [PeerInbox], _ links: ClusterLinks, clock: @escaping () -> Instant) {
@@ -21,9 +22,9 @@ final class LinkEnds: ClusterTransport {
     /// Puts bytes into a peer's inbox. They are lost if the link is closed. If too many bytes already wait there, the
     /// link is reset.
     func send(_ bytes: UnsafeRawBufferPointer, to peer: UInt32) {
-        let index = Int(peer) - 1
-        let outcome = inboxes[index].post(
-            bytes, from: number, opening: openings[index], now: clock().nanoseconds)
+        let peerIndex = Int(peer) - 1
+        let outcome = inboxes[peerIndex].post(
+            bytes, from: number, opening: openings[peerIndex], now: clock().nanoseconds)
         if outcome == .full { links.overflowed(number, peer) }
     }
 

@@ -18,7 +18,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         /// Whether a dead node was shut down gracefully.
         var wasStopped = false
         var isServing = false
-        /// Whether it has served since its start.
+        /// Whether the node has served clients at any time since it last started.
         var hasServed = false
         var isInMinority = false
         /// Whether all its AMQP ports are open.
@@ -45,11 +45,11 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     // Only touched on the loop.
     private var driver: NodeDriver?
     private let listeners: [ClusterListener]
-    /// Runs a tick when the next parcel on a slowed link is due.
+    /// The timer that wakes the node when delayed data on a slowed link is due to arrive.
     private var deliveryAlarm: Scheduled<Void>?
 
-    /// Called on the event loop with the old and the new state after each update of `state`, except for the change to
-    /// `paused`.
+    /// Called on the event loop after each update of `state`, with the old and the new value. It is not called for the
+    /// change to `paused`.
     var changed: @Sendable (_ before: View, _ now: View) -> Void = { _, _ in }
     /// Called once if the node's disk fails.
     var diskFailed: @Sendable (StorageError) -> Void = { _ in }
@@ -72,12 +72,11 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         }
     }
 
-    /// Opens the ports for the driver's node, or closes them if `driver` is nil.
+    /// Opens the AMQP ports and passes their connections to `driver`, or closes them if `driver` is nil.
     private func listen(for driver: NodeDriver?) {
         for listener in listeners { listener.serve(driver) }
     }
 
-    /// The node's current state.
     var state: View { view.withLock { $0 } }
 
     /// Changes the state that other threads see, and then calls `changed` outside the lock.
@@ -118,14 +117,14 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
             if let nextArrival = ends.deliver(to: node, now: now) { scheduleDelivery(at: nextArrival) }
         }
         driver.afterTick = { [unowned self] node in updateServingState(at: node) }
-        let membership: (_ incarnation: UInt64) -> ClusterConfiguration = { [self] incarnation in
+        let makeClusterConfiguration: (_ incarnation: UInt64) -> ClusterConfiguration = { [self] incarnation in
             var cluster = ClusterConfiguration(
                 node: number, names: settings.names, incarnation: incarnation, transport: ends)
             cluster.recorder = recorder
             return cluster
         }
         let summary = try driver.start(
-            settings.configuration(of: number), data: settings.data(of: number), membership: membership,
+            settings.configuration(of: number), data: settings.data(of: number), membership: makeClusterConfiguration,
             isJournalGone: try settings.hasLostJournal(number), progress: progress)
         // After a restart, keep recording the queues that were watched before.
         recorder.watch(watched.withLock { $0 }, in: driver.node)
@@ -169,7 +168,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     /// Crashes the node as `NodeDriver.crash` does, even while it is paused. Returns its files, which the caller must
     /// close off the event loop; nil if the node was dead already.
     func crash() async -> FileStorage? {
-        await onLoop(leavesPause: true) { [self] in
+        await onLoop(endsPause: true) { [self] in
             listen(for: nil)
             let files = driver?.crash()
             markDead(isGraceful: false)
@@ -202,7 +201,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
             view.listenFailure = failure
             view.wasStopped = isGraceful
         }
-        pendingRequests.giveUp()
+        pendingRequests.answerAllWithNil()
     }
 
     // MARK: Pausing
@@ -211,7 +210,8 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     /// requests are answered with nil.
     func pause() async {
         await withCheckedContinuation { continuation in
-            // Both steps are under the lock, so that `onLoop` never queues work behind the block that holds the loop.
+            // Set the phase and block the loop under one lock. Otherwise `onLoop` could still see a running node, and
+            // queue work that the blocked loop would not run.
             view.withLock { view in
                 view.phase = .paused
                 eventLoop.execute { [self] in
@@ -220,25 +220,24 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
                 }
             }
         }
-        pendingRequests.giveUp()
+        pendingRequests.answerAllWithNil()
     }
 
-    /// Continues after a pause.
     func resume() async {
-        await onLoop(leavesPause: true) { [self] in update { $0.phase = .running } }
+        await onLoop(endsPause: true) { [self] in update { $0.phase = .running } }
     }
 
-    /// Runs work on the node's thread, even while the node is paused. If `leavesPause` is true, a pause ends after the
-    /// work.
+    /// Runs work on the node's thread, even while the node is paused. If `endsPause` is true, a paused thread continues
+    /// after the work.
     @discardableResult
-    func onLoop<Value>(leavesPause: Bool = false, _ work: @escaping @Sendable () -> Value) async -> Value {
+    func onLoop<Value>(endsPause: Bool = false, _ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { (continuation: CheckedContinuation<Carried<Value>, Never>) in
-            // Under the lock, so that no pause can begin between the check and the call.
+            // Hold the lock, so that the node cannot be paused between checking its phase and queueing the work.
             view.withLock { view in
                 if view.phase == .paused {
                     gate.run {
                         continuation.resume(returning: Carried(work()))
-                        return leavesPause
+                        return endsPause
                     }
                 } else {
                     eventLoop.execute { continuation.resume(returning: Carried(work())) }
@@ -271,7 +270,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> Value? {
         await withCheckedContinuation { continuation in
-            let reply = pendingRequests.begin(continuation)
+            let reply = pendingRequests.register(continuation)
             guard state.phase == .running else { return reply(nil) }
             perform { node in
                 guard let node else { return reply(nil) }
@@ -281,7 +280,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     }
 }
 
-/// Carries a result from a node's loop to the caller, who then owns it.
+/// Lets a value that is not `Sendable` pass from a node's event loop to the caller, which then owns it.
 private struct Carried<Value>: @unchecked Sendable {
     let value: Value
     init(_ value: Value) { self.value = value }

@@ -1,14 +1,14 @@
 internal import Synchronization
 
-/// Parcels from the other nodes that wait for one node's loop, in one lane for each sender. Any thread may post, but
-/// only the loop dequeues.
+/// Holds what the other nodes have sent to one node, until that node's event loop takes it. Each sender has its own
+/// queue, called a lane. Any thread may post, but only the event loop dequeues.
 final class PeerInbox: Sendable {
     /// Bytes from another node, or a change of its link.
     struct Parcel: Sendable {
         enum Content: Sendable {
             /// The bytes of one `send` call by the other node.
             case bytes([UInt8])
-            /// The link was opened. Each time a link opens it gets a new number, called its "opening".
+            /// The link was opened. The value is a new ID, called the "opening", which is valid until the link closes.
             case opened(UInt64)
             /// The link was lost, with all bytes that were on their way.
             case reset
@@ -25,10 +25,9 @@ final class PeerInbox: Sendable {
     /// One end of a link: a node's number and its inbox.
     typealias LinkEnd = (node: UInt32, inbox: PeerInbox)
 
-    /// The result of a post.
     enum Outcome {
         case taken
-        /// The link is closed, or has been opened again under another number.
+        /// The bytes were dropped, because the link is closed or has been reset without the sender knowing yet.
         case lost
         /// Too many bytes wait: the link must be reset.
         case full
@@ -41,7 +40,7 @@ final class PeerInbox: Sendable {
     fileprivate struct Lane {
         var parcels: [Parcel] = []
         var byteCount = 0
-        /// The number of the opening; 0 while the link is closed.
+        /// The ID that the link got when it was last opened; 0 while it is closed.
         var opening: UInt64 = 0
         /// The injected delay of each parcel, in nanoseconds.
         var delay: UInt64 = 0
@@ -75,7 +74,7 @@ final class PeerInbox: Sendable {
             let lane = Int(sender) - 1
             let isCurrentOpening = opening != 0 && state.lanes[lane].opening == opening
             guard isCurrentOpening else { return (.lost, false) }
-            // A single parcel may exceed the limit: only the bytes before it count.
+            // Only the bytes that already wait are counted, so that a parcel larger than the limit can still be sent.
             guard state.lanes[lane].byteCount < Self.maxLaneBytes else { return (.full, false) }
             let due = max(state.lanes[lane].lastDue, now &+ state.lanes[lane].delay)
             state.lanes[lane].lastDue = due
@@ -91,7 +90,8 @@ final class PeerInbox: Sendable {
     /// parcels.
     func dequeue(now: UInt64) -> (parcels: [Parcel], next: UInt64?) {
         state.withLock { state in
-            guard state.isWakePending || state.lanes.contains(where: { !$0.parcels.isEmpty }) else { return ([], nil) }
+            let hasWork = state.isWakePending || state.lanes.contains { !$0.parcels.isEmpty }
+            guard hasWork else { return ([], nil) }
             state.isWakePending = false
             var dueParcels: [Parcel] = []
             var nextArrival: UInt64?
@@ -122,7 +122,8 @@ final class PeerInbox: Sendable {
         change(one, other) { lane, peer in
             let isOpen = lane.opening != 0
             guard isOpen else { return }
-            if peer == stopped {
+            let hasSenderStoppedGracefully = peer == stopped
+            if hasSenderStoppedGracefully {
                 lane.opening = 0
                 lane.parcels.append(Parcel(from: peer, content: .stopped, due: 0))
             } else {
@@ -140,7 +141,7 @@ final class PeerInbox: Sendable {
         }
     }
 
-    /// Sets how long later parcels take on the link.
+    /// Delays everything that is sent on the link from now on, in both directions.
     static func delay(_ one: LinkEnd, _ other: LinkEnd, by nanoseconds: UInt64) {
         change(one, other) { lane, _ in lane.delay = nanoseconds }
     }
@@ -181,7 +182,8 @@ extension PeerInbox.Lane {
 extension PeerInbox.State {
     /// Returns whether the caller must wake the event loop, and records that a wake-up is pending.
     fileprivate mutating func claimWakeUp() -> Bool {
-        defer { isWakePending = true }
-        return !isWakePending
+        if isWakePending { return false }
+        isWakePending = true
+        return true
     }
 }

@@ -11,8 +11,9 @@ final class PendingAsks: Sendable {
 
     private let state = Mutex(State())
 
-    /// Adds a caller that waits. The returned closure answers the caller when first called; later calls do nothing.
-    func begin<Value: Sendable>(
+    /// Returns the closure that resumes `continuation` with the reply. That closure does nothing if the request has
+    /// already been answered.
+    func register<Value: Sendable>(
         _ continuation: CheckedContinuation<Value?, Never>
     ) -> @Sendable (Value?) -> Void {
         let number = state.withLock { state in
@@ -26,8 +27,8 @@ final class PendingAsks: Sendable {
         }
     }
 
-    /// Answers all pending requests with nil, oldest first.
-    func giveUp() {
+    /// The oldest request is answered first.
+    func answerAllWithNil() {
         let pending = state.withLock { state in
             defer { state.pending = [:] }
             return state.pending.sorted { $0.key < $1.key }

@@ -6,7 +6,7 @@ internal import WarrenPOSIX
 /// socket that is bound but does not listen, so it refuses connections. `SO_REUSEADDR` lets the process open and close
 /// listening sockets on the same port.
 package final class ReservedPort: Sendable {
-    /// The address as text.
+    /// The IP address that the port is bound to.
     package let host: String
     /// The port, never 0.
     package let port: Int
@@ -30,7 +30,7 @@ package final class ReservedPort: Sendable {
         var enabled: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &enabled, socklen_t(MemoryLayout<Int32>.size))
         let bindResult = address.withSockAddr { bind(descriptor, $0, socklen_t($1)) }
-        guard bindResult == 0, let boundPort = Self.port(of: descriptor) else {
+        guard bindResult == 0, let boundPort = Self.localPort(of: descriptor) else {
             let code = errno
             closeSocket(descriptor)
             throw listenError(code)
@@ -52,8 +52,7 @@ package final class ReservedPort: Sendable {
 
     deinit { closeSocket(socket) }
 
-    /// The port that a socket is bound to.
-    private static func port(of socket: Int32) -> Int? {
+    private static func localPort(of socket: Int32) -> Int? {
         var storage = sockaddr_storage()
         var size = socklen_t(MemoryLayout<sockaddr_storage>.size)
         let result = withUnsafeMutablePointer(to: &storage) { pointer in

@@ -20,6 +20,5 @@ extension RunningCluster: ClusterAccess {
         }
     }
 
-    /// Whether users may inject faults into its nodes.
     package var injectsFaults: Bool { options.allowsFaults }
 }

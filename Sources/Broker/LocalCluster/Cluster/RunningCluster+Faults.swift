@@ -4,7 +4,6 @@ package import WarrenManagementModel
 
 /// Injects faults into nodes and links.
 extension RunningCluster: FaultInjecting {
-    /// The faults that are active now.
     package func faults() async throws(EndpointError) -> FaultState { faultState }
 
     /// The state of each node, and whether each link is cut or slowed.
@@ -26,11 +25,11 @@ extension RunningCluster: FaultInjecting {
     /// returns once the node has read its directory. Clients can connect only later, when the timeline shows
     /// `nodeServing`.
     package func inject(_ fault: Fault) async throws(EndpointError) {
-        await changeLock.enter()
-        defer { changeLock.leave() }
+        await changeLock.acquire()
+        defer { changeLock.release() }
         switch fault {
-        case .node(let name, let fault): try await inject(fault, into: node(name))
-        case .link(let one, let other, let fault): try inject(fault, into: node(one), node(other))
+        case .node(let name, let nodeFault): try await inject(nodeFault, into: node(name))
+        case .link(let one, let other, let linkFault): try inject(linkFault, into: node(one), node(other))
         }
     }
 
@@ -47,10 +46,10 @@ extension RunningCluster: FaultInjecting {
         switch fault {
         case .crash, .powerLoss:
             if phase == .dead { throw refuse("it is dead already; restart it") }
-            timeline.record(
-                .nodeDown, node.name, fault: .node(node.name, fault),
-                text: fault == .crash ? "crashed" : "lost its power")
-            if let error = await crash(node, losesPower: fault == .powerLoss) { throw refuse(error.description) }
+            let losesPower = fault == .powerLoss
+            let text = losesPower ? "lost its power" : "crashed"
+            timeline.record(.nodeDown, node.name, fault: .node(node.name, fault), text: text)
+            if let error = await crash(node, losesPower: losesPower) { throw refuse(error.description) }
         case .pause:
             if phase == .dead { throw refuse("it is dead; restart it") }
             if phase == .paused { throw refuse("it is paused already") }
@@ -63,10 +62,10 @@ extension RunningCluster: FaultInjecting {
             timeline.record(.nodeUp, node.name, fault: .node(node.name, fault), text: "goes on")
             await node.resume()
         case .isolate:
-            links.change(where: { $0.has(node.number) }) { link in link.isCut = true }
+            links.change(where: { $0.touches(node.number) }) { link in link.isCut = true }
             timeline.record(.cut, node.name, fault: .node(node.name, fault))
         case .heal:
-            links.change(where: { $0.has(node.number) }) { link in link.heal() }
+            links.change(where: { $0.touches(node.number) }) { link in link.heal() }
             timeline.record(.healed, node.name, fault: .node(node.name, fault))
         case .restart:
             try await restart(node, refuse)
@@ -95,7 +94,7 @@ extension RunningCluster: FaultInjecting {
         guard one !== other else {
             throw .refused("\(fault.rawValue) the link \(linkName)", reason: "a link has two ends")
         }
-        links.change(where: { $0.has(one.number, other.number) }) { link in
+        links.change(where: { $0.connects(one.number, other.number) }) { link in
             switch fault {
             case .cut: link.isCut = true
             case .slow: link.delay = UInt64(LinkFault.slowMilliseconds) * 1_000_000

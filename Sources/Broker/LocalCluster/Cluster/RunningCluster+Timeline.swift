@@ -17,8 +17,8 @@ extension RunningCluster: TimelineRecording {
         guard queues.count <= ClusterTimeline.watchedMax else {
             throw .refused("the watch", reason: "at most \(ClusterTimeline.watchedMax) queues are watched")
         }
-        await watchLock.enter()
-        defer { watchLock.leave() }
+        await watchLock.acquire()
+        defer { watchLock.release() }
         for node in nodes { await node.watch(queues) }
         let now = ClusterEvents.now
         watchedSince.withLock { startTimes in
@@ -36,8 +36,8 @@ extension RunningCluster: TimelineRecording {
         let start = Self.startOfTimeline(seconds: seconds, endingAt: now)
         var readings: [TimelineReading] = []
         for node in nodes { readings.append(await node.reading(from: start, to: now)) }
-        // Read the watch times only after asking the nodes. A queue that was added in the meantime then has either no
-        // time yet, or a time later than `now`.
+        // Read the start times after the readings, so that they are at least as recent. A queue that began to be
+        // watched in between has no start time yet, or one later than `now`.
         let watchedSince = watchedSince.withLock { $0 }
         var queues: [ClusterTimeline.Queue] = []
         // All nodes watch the same queues, so any reading can supply the list.
@@ -46,7 +46,7 @@ extension RunningCluster: TimelineRecording {
         for (id, description) in zip(watchedQueues, describe(watchedQueues, in: views)) {
             var queue = description
             for reading in readings {
-                for (countedQueue, counts) in reading.confirms where countedQueue == id { queue.add(counts) }
+                for (countedQueue, counts) in reading.confirms where countedQueue == id { queue.addConfirms(counts) }
             }
             queue.dropConfirms(before: watchedSince[id] ?? now, timelineStart: start)
             queues.append(queue)
@@ -54,9 +54,10 @@ extension RunningCluster: TimelineRecording {
         let nodeStates = nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.nodeState) }
         let metadataLeader = views.first(where: \.leadsMetadata)?.node
         let events = Self.merge(timeline.since(start), readings, of: queues, metadataLeader: metadataLeader)
+        let countClients = clients.withLock { $0 }
         return ClusterTimeline(
             now: now.milliseconds, wallClock: wallClock, nodes: nodeStates, queues: queues, events: events,
-            clients: clients.withLock { $0 }?())
+            clients: countClients?())
     }
 
     /// The moment `seconds` before `now`, rounded down to the start of a bucket (the interval in which confirms are
@@ -81,7 +82,8 @@ extension RunningCluster: TimelineRecording {
         let runningNodes = nodes.filter { $0.state.phase == .running }
         let servingNodes = runningNodes.filter(\.state.isServing)
         var views: [View] = []
-        for node in servingNodes.isEmpty ? runningNodes : servingNodes {
+        let nodesToAsk = servingNodes.isEmpty ? runningNodes : servingNodes
+        for node in nodesToAsk {
             let name = node.name
             let view: View? = await node.ask { node, reply in
                 reply(View(node: name, leadsMetadata: node.leadsMetadata, queues: ids.map(node.timelineQueue)))
@@ -147,15 +149,15 @@ extension RunningCluster: TimelineRecording {
         for (index, report) in reports.enumerated() {
             let event = report.event
             if event.kind == .leaderLost {
-                // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
-                // and no election followed.
                 let isAboutMetadata = event.queue == nil
                 let currentLeader = isAboutMetadata ? metadataLeader : leader(ofQueueIn: event, among: queues)
+                let lostLeader = event.node
                 let didElectionFollow = reports[index...].contains {
                     $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
                 }
-                let reportedLeader = event.node
-                if currentLeader == reportedLeader, !didElectionFollow { continue }
+                // A node that is cut off reports the leader as lost, even if that leader has led all along.
+                let isFalseAlarm = currentLeader == lostLeader && !didElectionFollow
+                if isFalseAlarm { continue }
             }
             let sameLossIndex = mergedReports.lastIndex { isSameLeaderLoss($0.event, event) }
             if let sameLossIndex {
@@ -173,7 +175,6 @@ extension RunningCluster: TimelineRecording {
         queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
     }
 
-    /// Whether two events report the same loss of the same leader.
     private static func isSameLeaderLoss(_ earlier: ClusterTimeline.Event, _ event: ClusterTimeline.Event) -> Bool {
         guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
         let isSameLeader =
@@ -196,18 +197,19 @@ extension RunningCluster: TimelineRecording {
     private static func consequence(of event: ClusterTimeline.Event, for queue: ClusterTimeline.Queue)
         -> ClusterTimeline.Event?
     {
-        var consequence = ClusterTimeline.Event(
-            at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)
+        func queueEvent(_ kind: ClusterTimeline.Event.Kind) -> ClusterTimeline.Event {
+            ClusterTimeline.Event(at: event.at, kind: kind, node: event.node, vhost: queue.vhost, queue: queue.name)
+        }
         switch event.kind {
         case .nodeDown, .minority:
-            consequence.kind = .unavailable
-            consequence.text = "404 until it returns"
-        case .nodeServing: break
+            var outage = queueEvent(.unavailable)
+            outage.text = "404 until it returns"
+            return outage
+        case .nodeServing: return queueEvent(.available)
         // A resumed node serves at once, without an event `nodeServing`.
-        case .nodeUp where event.fault == .node(event.node, .resume): break
+        case .nodeUp where event.fault == .node(event.node, .resume): return queueEvent(.available)
         default: return nil
         }
-        return consequence
     }
 
     /// Reports of a lost leader that are less than this far apart refer to the same loss.
@@ -228,8 +230,8 @@ extension ClusterTimeline.Event {
 }
 
 extension ClusterTimeline.Queue {
-    /// Drops the buckets of `confirms` from before the queue was watched, because their zeros would say that nothing
-    /// was confirmed. Sets `start` to the time of the first remaining bucket.
+    /// `confirms` has one count per time interval (bucket). This drops the buckets from before the queue was watched,
+    /// whose zeros would suggest that nothing was confirmed, and moves `start` to the first remaining bucket.
     fileprivate mutating func dropConfirms(before watchStart: Instant, timelineStart: Instant) {
         let queueStart = max(timelineStart, TimelineReading.start(from: watchStart))
         start = queueStart.milliseconds
@@ -238,7 +240,7 @@ extension ClusterTimeline.Queue {
     }
 
     /// Adds one node's counts of confirms to the totals, bucket by bucket.
-    fileprivate mutating func add(_ counts: [Int]) {
+    fileprivate mutating func addConfirms(_ counts: [Int]) {
         if confirms.isEmpty {
             confirms = counts
             return

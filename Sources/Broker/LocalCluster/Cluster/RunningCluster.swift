@@ -24,21 +24,21 @@ package final class RunningCluster: Sendable {
     let inboxes: [PeerInbox]
     let options: ClusterOptions
     let timeline = ClusterEvents()
-    /// Serializes changes to the cluster.
+    /// Held while a fault is injected, a node with a failed disk is ended or the cluster stops, so that these never
+    /// overlap.
     let changeLock = AsyncLock()
     /// Fires whenever a node's state changes.
     let changes = ChangeSignal()
     private let directory: ClusterDirectory
     private let temporaryDirectory: TemporaryDataDirectory?
     private let hasStopped = Mutex(false)
-    /// Whether all nodes have served once. Later starts are requested by a user, so the timeline marks them as
-    /// injected.
+    /// Whether the cluster has finished starting. A node that starts after that was restarted by a user, so the
+    /// timeline marks its start as injected.
     private let hasStarted = Mutex(false)
-    /// The nodes that have served clients at some time.
     private let nodesThatHaveServed = Mutex<Set<String>>([])
     private let (nodeChanges, nodeChangesContinuation) = AsyncStream<(node: Int, isAlive: Bool)>.makeStream()
     private let trouble: @Sendable (String) -> Void
-    /// Counts messages on the client side, for the timeline.
+    /// Returns the message totals of Warren's own publishers and consumers, for the timeline. Set by `countClients`.
     let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
     /// Serializes changes to the watched queues, so that all nodes watch the same ones.
     let watchLock = AsyncLock()
@@ -92,7 +92,7 @@ package final class RunningCluster: Sendable {
         let cluster = try RunningCluster(options, template, trouble: trouble)
         do {
             for node in cluster.nodes {
-                cluster.subscribe(to: node)
+                cluster.observeStateAndDisk(of: node)
                 try await cluster.startNode(node, progress: progress)
             }
             try cluster.checkMajority()
@@ -133,8 +133,7 @@ package final class RunningCluster: Sendable {
                 + "others, and for that more than half must be whole. Restore from a copy: \(names).")
     }
 
-    /// Subscribes to a node's state changes and disk failures.
-    private func subscribe(to node: LocalNode) {
+    private func observeStateAndDisk(of node: LocalNode) {
         node.changed = { [unowned self, unowned node] before, now in nodeChanged(node, before, now) }
         node.diskFailed = { [weak self, unowned node] error in
             guard let self else { return }
@@ -143,7 +142,8 @@ package final class RunningCluster: Sendable {
         }
     }
 
-    /// Starts a node, adds what it has recovered to `recovered`, and tells the reader of `changesOfNodes`.
+    /// Starts a node, records what was recovered from its journal, and announces the start on the `changesOfNodes`
+    /// stream.
     func startNode(
         _ node: LocalNode, progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws {
@@ -152,7 +152,7 @@ package final class RunningCluster: Sendable {
         nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: true))
     }
 
-    /// Tells the reader of `changesOfNodes` that a node has ended.
+    /// Announces on the `changesOfNodes` stream that a node has ended.
     func announceEnd(of node: LocalNode) {
         nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: false))
     }
@@ -178,14 +178,16 @@ package final class RunningCluster: Sendable {
             let isFirstTime = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
             timeline.record(.nodeServing, node.name, text: isFirstTime ? "accepts clients" : "")
         }
-        if before.isServing, !now.isServing, now.isInMinority { timeline.record(.minority, node.name) }
+        let hasStoppedServing = before.isServing && !now.isServing
+        if hasStoppedServing, now.isInMinority { timeline.record(.minority, node.name) }
     }
 
     /// Ends a node whose disk has failed: it cannot take part in the cluster any more.
     private func diskFailed(_ node: LocalNode) async {
-        await changeLock.enter()
-        defer { changeLock.leave() }
-        guard !hasStopped.withLock({ $0 }), node.state.phase != .dead else { return }
+        await changeLock.acquire()
+        defer { changeLock.release() }
+        let isClusterStopped = hasStopped.withLock { $0 }
+        guard !isClusterStopped, node.state.phase != .dead else { return }
         await crash(node, losesPower: false)
         timeline.record(.nodeDown, node.name, text: "its disk failed")
     }
@@ -198,7 +200,6 @@ package final class RunningCluster: Sendable {
     /// Where AMQP clients connect with TLS, in the same form as ``amqpAddresses``.
     package var amqpsAddresses: [String] { nodes.flatMap(\.ports).filter(\.isEncrypted).map(\.address) }
 
-    /// The names of the nodes, in order.
     package var names: [String] { options.names }
 
     /// What recovery found in the directories, at the start of the cluster and at each later start of a node.
@@ -224,8 +225,8 @@ package final class RunningCluster: Sendable {
     /// Shuts all nodes down, even paused or isolated ones, and removes the temporary directory if there is one.
     /// Stopping again does nothing.
     package func stop() async throws {
-        await changeLock.enter()
-        defer { changeLock.leave() }
+        await changeLock.acquire()
+        defer { changeLock.release() }
         let wasStopped = hasStopped.withLock { exchange(&$0, with: true) }
         if wasStopped { return }
         // Stop every node even if one of them fails, and throw the first error at the end.
@@ -258,6 +259,7 @@ package final class RunningCluster: Sendable {
         links.ended(node.number)
         defer { announceEnd(of: node) }
         guard let files else { return nil }
+        // A power loss leaves a random part of an unfinished write on the disk.
         let tornBytes = Int.random(in: 0...Self.maxTornBytes)
         // Closing the files blocks, so it is done on a dispatch queue.
         return await withCheckedContinuation { continuation in

@@ -5,7 +5,7 @@ internal import WarrenJournal
 struct TemporaryDataDirectory: Sendable {
     let path: String
 
-    /// Creates it in the system's temporary directory.
+    /// Creates the directory inside the system's temporary directory, accessible only to this user.
     init() throws(StorageError) {
         let url = FileManager.default.temporaryDirectory.appendingPathComponent("warren-\(UUID().uuidString)")
         do {

@@ -22,7 +22,7 @@ package struct BrokerPorts: Sendable {
         return ports
     }
 
-    /// The port for AMQP over TLS with its certificate.
+    /// The port for AMQP over TLS, paired with `tls`; nil if there is no such port or no certificate.
     func amqps(_ tls: ServerTLS?) -> AMQPSPort? {
         guard let amqps, let tls else { return nil }
         return AMQPSPort(amqps, tls: tls)
@@ -31,12 +31,15 @@ package struct BrokerPorts: Sendable {
     /// Adds a TLS port for each plain port, unless a TLS port is already set. Its number is derived from RabbitMQ's
     /// default port, not from the plain port. If `isOnly` is true, only TLS is offered, so the plain ports are removed.
     package mutating func addTLS(nodes: Int, isOnly: Bool) {
-        // RabbitMQ's TLS ports are one below its plain ports. Each node of a cluster counts up from the first port, so
-        // the TLS ports must begin lower to avoid overlapping the plain ports.
+        // RabbitMQ's TLS port, 5671, is just below its plain port, 5672. The nodes of a cluster count up from the first
+        // port, so three nodes use 5669 to 5671 for TLS, to stay clear of the plain ports.
         let distance = isOnly ? 1 : nodes
-        // A plain port of 0 means any free port, and the same then goes for its TLS port.
-        amqps = amqps ?? amqp.map { $0 == 0 ? 0 : Self.defaultAMQP - distance }
-        https = https ?? http.map { $0 == 0 ? 0 : Self.defaultHTTP - distance }
+        func tlsPort(for plainPort: Int, below defaultPort: Int) -> Int {
+            let wantsAnyFreePort = plainPort == 0
+            return wantsAnyFreePort ? 0 : defaultPort - distance
+        }
+        if amqps == nil, let amqp { amqps = tlsPort(for: amqp, below: Self.defaultAMQP) }
+        if https == nil, let http { https = tlsPort(for: http, below: Self.defaultHTTP) }
         if isOnly {
             amqp = nil
             http = nil

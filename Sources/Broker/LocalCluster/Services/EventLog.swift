@@ -12,9 +12,10 @@ import WarrenPOSIX
 /// Any client can cause most of these events, so at most a hundred different events are written in ten seconds. Lines
 /// are written on a separate queue, so a slow reader of the log cannot block a broker.
 package final class EventLog: Sendable {
-    /// How long equal events are counted before they are written again.
+    /// How long repeats of an event are only counted, before their number is written.
     private static let summaryInterval = DispatchTimeInterval.seconds(10)
-    /// Maximum number of different events written in that time; the others are only counted.
+    /// The maximum number of different events that are written in one `summaryInterval`. Further events are only
+    /// counted.
     private static let maxLines = 100
 
     private struct NodeEvent: Hashable {
@@ -96,7 +97,7 @@ package final class EventLog: Sendable {
         queue.async { self.logger.log(level: level, "\(text)") }
     }
 
-    /// Writes the counts so far, and returns when they are written.
+    /// Writes how many repeats and left-out events have been counted so far, and waits until all lines are written.
     package func finish() { queue.sync { writeCounts() } }
 
     private func write(_ nodeEvent: NodeEvent, suffix: String = "") {

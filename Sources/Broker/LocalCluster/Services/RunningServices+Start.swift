@@ -28,11 +28,11 @@ extension RunningServices {
         return try await startManagement(of: cluster, on: reservations, management, trouble: trouble)
     }
 
-    /// Reserves all management ports before any node starts, because a node that is down keeps its port.
+    /// Reserves the HTTP and HTTPS ports of all nodes, so that no other process can take a port while its node is down.
     private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [Reservation]
     {
-        try ports.management.map { first in
-            (ports: try reservePorts(from: first.port, options), isEncrypted: first.isEncrypted)
+        try ports.management.map { firstNode in
+            (ports: try reservePorts(from: firstNode.port, options), isEncrypted: firstNode.isEncrypted)
         }
     }
 
@@ -72,10 +72,10 @@ extension RunningServices {
         settings.servesOnlyMetrics = true
         do {
             for (index, endpoint) in nodeEndpoints.enumerated() {
-                services.metrics.append(
-                    try await ManagementListener.start(
-                        endpoint, host: host, port: port == 0 ? 0 : port + index, isEncrypted: isEncrypted,
-                        settings: settings))
+                let nodePort = port == 0 ? 0 : port + index
+                let listener = try await ManagementListener.start(
+                    endpoint, host: host, port: nodePort, isEncrypted: isEncrypted, settings: settings)
+                services.metrics.append(listener)
             }
             return services
         } catch {

@@ -12,7 +12,7 @@ package struct RunningServices: Sendable {
     }
 
     private let brokers: Brokers
-    /// The metrics port of each node; none unless asked for.
+    /// The listener on each node's metrics port; empty unless `withMetrics` has opened them.
     var metrics: [ManagementListener] = []
 
     init(_ broker: RunningBroker, _ management: [ManagementListener]) {
@@ -52,7 +52,6 @@ package struct RunningServices: Sendable {
         }
     }
 
-    /// The name and the event loop of each node.
     package var nodes: [(name: String, loop: any NodeLoop)] {
         switch brokers {
         case .alone(let broker, _): [(broker.endpoint.address, broker.loop)]
@@ -88,7 +87,7 @@ package struct RunningServices: Sendable {
         return line
     }
 
-    /// What was found in the data directories.
+    /// What the nodes recovered from their journals when they started.
     private var recovered: [RecoverySummary] {
         switch brokers {
         case .alone(let broker, _): [broker.recovered].compactMap { $0 }
@@ -106,7 +105,8 @@ package struct RunningServices: Sendable {
         }
         if summary.unreadable > 0 { parts.append("\(summary.unreadable) records make no sense and were left out") }
         for damage in summary.damage {
-            parts.append(damage == .gone ? "\(damage)" : "left out, because it is damaged: \(damage)")
+            let isJournalMissing = damage == .gone
+            parts.append(isJournalMissing ? "\(damage)" : "left out, because it is damaged: \(damage)")
         }
         if summary.lostMetadata > 0 {
             let nodesGet = summary.lostMetadata == 1 ? "node gets" : "nodes get"

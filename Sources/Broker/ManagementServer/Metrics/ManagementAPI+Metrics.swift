@@ -21,14 +21,16 @@ extension ManagementAPI {
         return text.reply
     }
 
-    /// Collects the answering node's figures, as far as the scrape needs them, and writes them as metrics.
+    /// Writes the metrics that `scrape` asks for. The node's queues and clients are read only if those metrics need
+    /// them.
     private func text(of scrape: Scrape) async throws -> MetricsText {
         var figures = try await ownNode().figures(ofQueues: scrape.readsQueues, ofClients: scrape.readsClients)
         figures.node = addingProcessStatistics(to: [figures.node])[0]
         return scrape.text(of: figures)
     }
 
-    /// Adds the families that are the same on all nodes. RabbitMQ does not filter them by virtual host.
+    /// Adds the requested metrics about the whole cluster: its vhosts and its exchanges. As in RabbitMQ, the `vhost`
+    /// parameter of the query does not filter them.
     private func addClusterMetrics(_ families: [String], to text: inout MetricsText) async throws {
         let prefix = "rabbitmq_cluster_"
         if families.contains("vhost_status") {
@@ -68,18 +70,23 @@ private struct Scrape {
     /// The virtual hosts of the queues; nil for all.
     var vhosts: Set<ExactName>?
 
-    private typealias All = MetricFamilies
-
-    var readsQueues: Bool { wants(All.ofQueues) || wants(All.ofPublishing) || wants(All.ofReplicas) }
-    var readsClients: Bool { wants(All.ofConnections) || wants(All.ofChannels) || wants(All.ofMessages) }
+    var readsQueues: Bool {
+        wants(MetricFamilies.ofQueues) || wants(MetricFamilies.ofPublishing) || wants(MetricFamilies.ofReplicas)
+    }
+    var readsClients: Bool {
+        wants(MetricFamilies.ofConnections) || wants(MetricFamilies.ofChannels) || wants(MetricFamilies.ofMessages)
+    }
 
     /// Whether any metric of these families is requested.
-    private func wants(_ all: [All.Family<some Any>]) -> Bool { !requestedMetrics(all).isEmpty }
+    private func wants(_ candidates: [MetricFamilies.Family<some Any>]) -> Bool {
+        !requestedMetrics(candidates).isEmpty
+    }
 
-    /// The metrics of the requested families. A metric that belongs to two families is returned only once.
-    private func requestedMetrics<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
+    /// The metrics of those `candidates` that were requested. A metric that belongs to two families is returned only
+    /// once.
+    private func requestedMetrics<Subject>(_ candidates: [MetricFamilies.Family<Subject>]) -> [Metric<Subject>] {
         var seenNames: Set<String> = []
-        let requestedFamilies = all.filter { families?.contains($0.name) ?? true }
+        let requestedFamilies = candidates.filter { families?.contains($0.name) ?? true }
         return requestedFamilies.flatMap(\.metrics).filter { seenNames.insert($0.name).inserted }
     }
 
@@ -89,33 +96,34 @@ private struct Scrape {
         let isDetailed = families != nil
         let prefix = isDetailed ? "rabbitmq_detailed_" : "rabbitmq_"
         func add<Subject>(
-            _ all: [All.Family<Subject>], _ subjects: [Subject], _ labels: (Subject) -> MetricsText.Labels
+            _ candidates: [MetricFamilies.Family<Subject>], _ subjects: [Subject],
+            _ labels: (Subject) -> MetricsText.Labels
         ) {
             if isSummed {
-                text.addSums(requestedMetrics(all), of: subjects, prefix: prefix)
+                text.addSums(requestedMetrics(candidates), of: subjects, prefix: prefix)
             } else {
-                text.add(requestedMetrics(all), of: subjects, prefix: prefix, labels: labels)
+                text.add(requestedMetrics(candidates), of: subjects, prefix: prefix, labels: labels)
             }
         }
-        text.add(requestedMetrics(All.ofNode), of: [figures], prefix: prefix) { _ in [:] }
+        text.add(requestedMetrics(MetricFamilies.ofNode), of: [figures], prefix: prefix) { _ in [:] }
         let queues = figures.queues.filter { vhosts?.contains($0.id.vhost.exact) ?? true }
-        add(All.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
-        add(All.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }
+        add(MetricFamilies.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
+        add(MetricFamilies.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }
         let replicas = figures.replicas.filter { vhosts?.contains($0.queue.vhost.exact) ?? true }
-        add(All.ofReplicas, replicas) { ["vhost": $0.queue.vhost, "queue": $0.queue.name] }
-        // RabbitMQ's label for a connection is "channel" too.
-        add(All.ofConnections, figures.connections) { ["channel": $0.name] }
-        add(All.ofChannels, figures.channels) { ["channel": $0.name] }
+        add(MetricFamilies.ofReplicas, replicas) { ["vhost": $0.queue.vhost, "queue": $0.queue.name] }
+        // The label "channel" is no mistake: RabbitMQ uses it for a connection's name too.
+        add(MetricFamilies.ofConnections, figures.connections) { ["channel": $0.name] }
+        add(MetricFamilies.ofChannels, figures.channels) { ["channel": $0.name] }
         // For sums, use the node's lifetime totals. A sum over the open channels would fall when one closes, and
         // Prometheus would take that for a restart.
         let counts =
             isSummed
             ? [("", figures.overview.messageStats)]
             : figures.channels.map { ($0.name, $0.messageStats ?? MessageStats()) }
-        add(All.ofMessages, counts) { ["channel": $0.channel] }
+        add(MetricFamilies.ofMessages, counts) { ["channel": $0.channel] }
         if !isDetailed {
-            text.add(All.totals, of: [figures], prefix: prefix) { _ in [:] }
-            text.add(All.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
+            text.add(MetricFamilies.totals, of: [figures], prefix: prefix) { _ in [:] }
+            text.add(MetricFamilies.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
         }
         addVersionsAndNames(of: figures, to: &text)
         return text

@@ -5,7 +5,7 @@ struct Metric<Subject>: Sendable {
     let help: String
     /// The metric's value for a subject; nil if it is not known.
     let value: @Sendable (Subject) -> Int?
-    /// Whether `value` is in milliseconds, and the metric in seconds.
+    /// Whether `value` returns milliseconds, which must be converted to seconds for Prometheus.
     var isInMilliseconds = false
 
     init(_ name: String, _ help: String, isInMilliseconds: Bool = false, _ value: @escaping @Sendable (Subject) -> Int?)
@@ -71,7 +71,8 @@ struct MetricsText {
     private static func encode(_ labels: Labels) -> [UInt8] {
         var text: [UInt8] = []
         for (name, value) in labels {
-            text.append(UInt8(ascii: text.isEmpty ? "{" : ","))
+            let isFirstLabel = text.isEmpty
+            text.append(UInt8(ascii: isFirstLabel ? "{" : ","))
             text += name.utf8
             text += "=\"".utf8
             for byte in value.utf8 {

@@ -59,7 +59,8 @@ enum MetricFamilies {
         Metric("queues", "Queues that live on the node or that it leads") { $0.queues.count },
     ]
 
-    /// Counts since the node started: they do not fall when a channel closes.
+    /// RabbitMQ's `global_…` metrics. Their message counters cover the node's whole uptime, so they do not fall when a
+    /// channel closes.
     static let global: [Metric<NodeFigures>] =
         onlyGlobal
         + messageCounts.map { count in

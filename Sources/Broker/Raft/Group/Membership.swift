@@ -28,7 +28,7 @@ public struct Membership: Hashable, Sendable {
         guard isValid else { return nil }
     }
 
-    /// Whether there are not too many members, both lists are sorted, and no member appears twice.
+    /// Whether both lists are sorted, no member appears twice, and there are at most `maxMembers` in all.
     private var isValid: Bool {
         func isAscending(_ list: [MemberID]) -> Bool { zip(list, list.dropFirst()).allSatisfy { $0 < $1 } }
         guard voters.count + learners.count <= Self.maxMembers else { return false }
@@ -42,7 +42,7 @@ public struct Membership: Hashable, Sendable {
     /// Whether the member belongs to the group, as a voter or as a learner.
     public func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
 
-    /// Whether the member votes.
+    /// False for a learner, and for a member that is not in the group.
     public func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
 
     /// The membership after one change; nil if the change is not valid for this membership.
@@ -80,7 +80,7 @@ public enum MembershipChange: Hashable, Sendable {
 }
 
 extension Membership: CustomStringConvertible {
-    /// Voters, and learners after a plus sign.
+    /// The voters, and then the learners after a plus sign, such as "1,2,3+4".
     public var description: String {
         let names = voters.map(\.description).joined(separator: ",")
         return learners.isEmpty ? names : names + "+" + learners.map(\.description).joined(separator: ",")

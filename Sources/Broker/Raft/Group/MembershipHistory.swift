@@ -30,6 +30,7 @@ struct MembershipHistory: Sendable {
 
     /// Forgets the memberships that were superseded at or before this index. The one in force at the index stays.
     mutating func drop(below index: UInt64) {
+        // The oldest item is superseded from the index of the second one on.
         while items.count > 1, items[1].index <= index { items.removeFirst() }
     }
 }

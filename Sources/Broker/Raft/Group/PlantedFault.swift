@@ -1,5 +1,5 @@
 #if PLANTED_FAULTS
-    /// Deliberate bugs, which tests set to show that their checks find them.
+    /// Deliberate bugs. A test switches one on to prove that its safety checks detect it.
     public enum PlantedFault: CaseIterable, Sendable {
         /// An entry is committed as soon as one member has it durably.
         case confirmBeforeMajority

@@ -12,28 +12,30 @@ struct Progress: Sendable {
 
     let member: MemberID
     var isVoter: Bool
-    /// For a removed member, the time at which the leader stops tracking it, unless the member learns of its removal
-    /// sooner. Nil for other members.
-    var leavesAt: UInt64?
+    /// Set only for a removed member. The leader keeps sending to it until this time at the latest, so that it can
+    /// learn of its removal.
+    var trackingDeadline: UInt64?
     var isUp: Bool
     var state = State.probe
     /// The highest index that is known to be durable at the member.
     var match: UInt64 = 0
-    /// The member's `match` and the time at which it last changed, used to detect a member that has stopped catching
-    /// up. Set only while the group's owner waits to drop entries that the member needs.
+    /// The last observed value of `match`, and since when it has had that value. `isFollowerCatchingUp` uses this to
+    /// detect a member that is stuck. Nil unless the member needs entries that are about to be dropped.
     var standstill: (match: UInt64, since: UInt64)?
     /// The next index to send.
     var next: UInt64
-    /// The highest commit index that the member has reported since the last `reprobe`.
+    /// The highest commit index that the member has reported. `reprobe` resets it, because a restarted member forgets
+    /// its commit index.
     var knownCommit: UInt64 = 0
     /// The commit index that was last sent to the member.
     var sentCommit: UInt64 = 0
-    /// The latest leadership check (`RaftGroup.round`) that the member has answered.
+    /// The latest round that the member has answered. In each round the leader checks that it still leads, before it
+    /// answers reads.
     var knownRound: UInt64 = 0
-    /// The latest leadership check that was sent to the member.
+    /// The latest round that was sent to the member.
     var sentRound: UInt64 = 0
     /// Whether the next probe has no entries, because it only asks what the member has.
-    var isBareProbe = false
+    var isEmptyProbe = false
     /// Whether a probe is awaiting its reply. No further entries are sent until then.
     var isPaused = false
     var inflight = InflightWindow()
@@ -56,11 +58,11 @@ struct Progress: Sendable {
     }
 
     /// Switches to probing, to find the last index at which the member's log matches the leader's. Appends and snapshot
-    /// pieces in flight are forgotten. If `isBare`, the probe carries no entries.
-    mutating func probe(from next: UInt64, isBare: Bool) {
+    /// pieces in flight are forgotten.
+    mutating func probe(from next: UInt64, withoutEntries: Bool) {
         state = .probe
         self.next = next
-        isBareProbe = isBare
+        isEmptyProbe = withoutEntries
         isPaused = false
         snapshot = nil
         isPieceAwaited = false
@@ -74,7 +76,7 @@ struct Progress: Sendable {
         sentCommit = 0
         sentRound = 0
         let isMatchKnown = match > 0
-        probe(from: isMatchKnown ? match + 1 : next, isBare: true)
+        probe(from: isMatchKnown ? match + 1 : next, withoutEntries: true)
     }
 
     /// Switches to sending appends without waiting for replies, once the logs are known to match up to `next - 1`.
@@ -83,7 +85,7 @@ struct Progress: Sendable {
         snapshot = nil
         self.next = next
         isPaused = false
-        isBareProbe = false
+        isEmptyProbe = false
     }
 
     /// Switches to sending this snapshot from its beginning. The next flush asks the owner for the first piece.

@@ -7,7 +7,7 @@ struct PendingWrite: Sendable {
     var lastIndex: UInt64
 }
 
-/// A promise to another member, held back until the write that it relies on is durable.
+/// A granted vote or a request for votes, held back until the write that it relies on is durable.
 struct HeldMessage: Sendable {
     enum Promise: Sendable {
         case vote(MemberID)
@@ -15,7 +15,7 @@ struct HeldMessage: Sendable {
     }
 
     let promise: Promise
-    /// The only term in which the promise is valid.
+    /// The message is dropped if this term ends before the message is sent.
     let term: UInt64
     let ticket: UInt64
 }
@@ -24,8 +24,7 @@ struct HeldMessage: Sendable {
 extension RaftGroup {
     /// Records that the write with this ticket and all earlier writes are durable.
     ///
-    /// Only the entries of those writes become durable. If they were truncated in the meantime, the new entries at the
-    /// same indices do not count as durable.
+    /// If entries of those writes have since been truncated and replaced, the replacements do not count as durable.
     public mutating func persisted(_ ticket: UInt64, now: UInt64, into output: inout RaftOutput) {
         precondition(ticket <= lastTicket, "group \(id) has handed out no write \(ticket)")
         guard ticket > durableTicket else { return }
@@ -36,9 +35,9 @@ extension RaftGroup {
         pendingWrites.removeFirst(durableCount)
         sendHeldMessages(now: now, into: &output)
         if role == .leader { advanceCommit(now: now) }
-        // A follower that has yet to acknowledge some entries tells its leader at the next flush how many are durable
-        // now.
-        if isReplyOwed { isReplyDue = true }
+        // If this follower has entries that it has not acknowledged yet, the next flush acknowledges those that are now
+        // durable.
+        if hasUnacknowledgedEntries { isReplyDue = true }
     }
 
     /// Adds a write to `output` with all changes to the log and the hard state since the last write. The write stays in
@@ -73,10 +72,9 @@ extension RaftGroup {
         return HardState(term: term, vote: vote)
     }
 
-    /// Whether there are changes that no write contains.
+    /// Whether the log or the hard state has changes that have not been passed to the owner for writing yet.
     private var hasUnwritten: Bool { isHardStateUnwritten || isLogResetUnwritten || firstUnwritten != nil }
 
-    /// Whether the present term and vote are durable.
     var isHardStateDurable: Bool { !isHardStateUnwritten && hardStateTicket <= durableTicket }
 
     /// Delays a vote or a vote request until all changes made so far to the log and the hard state are durable.
@@ -87,7 +85,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// Sends the held promises whose writes are now durable, and drops the promises of earlier terms.
+    /// Sends the held votes and vote requests whose writes are now durable, and drops those of earlier terms.
     mutating func sendHeldMessages(now: UInt64, into output: inout RaftOutput) {
         guard !heldMessages.isEmpty else { return }
         let duePromises = heldMessages.filter { $0.ticket <= durableTicket }
@@ -123,8 +121,8 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// Drops the entry at `index` and all later ones. Whatever is appended at these indices afterwards is neither
-    /// durable nor verified yet, even if a pending write for the old entries completes.
+    /// Drops the entry at `index` and all later ones. The pending writes are shortened too, so that their completion
+    /// does not mark new entries at these indices as durable.
     mutating func truncate(from index: UInt64) {
         log.truncate(from: index)
         memberships.truncate(from: index)
@@ -164,6 +162,6 @@ extension RaftGroup {
     /// Notifies the owner of a committed membership, and records whether this member has now applied its own addition.
     private mutating func noteCommitted(_ membership: Membership, into output: inout RaftOutput) {
         output.notices.append(RaftNotice(group: id, kind: .membership(membership)))
-        if membership.contains(member) { isMemberApplied = true }
+        if membership.contains(member) { hasAppliedOwnAddition = true }
     }
 }

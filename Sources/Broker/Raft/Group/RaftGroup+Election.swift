@@ -10,6 +10,7 @@ extension RaftGroup {
     /// new term, in which this member votes for itself.
     mutating func campaign(_ kind: Campaign, now: UInt64, into output: inout RaftOutput) {
         guard mayCampaign else { return announceRetirementOrStopTimer(now: now, into: &output) }
+        // Peers ignore messages whose term has reached `RaftBounds.max`.
         let isNextTermValid = term < RaftBounds.max - 1
         // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
         // does not show what this member has. The election timer is set again afterwards.
@@ -39,10 +40,10 @@ extension RaftGroup {
         electionWait = min(max(electionWait, 1) * 2, settings.maxElectionTimeout)
     }
 
-    /// Runs instead of an election on a member that may not stand. Normally it only stops the election timer.
+    /// Handles an election timeout on a member that may not stand for election. Normally this only stops the timer.
     ///
-    /// A removed leader may have stepped down before a majority learned of its removal (`isRetiring`), so the voters
-    /// may still be waiting for it. It tells them again at each timeout that it no longer leads.
+    /// The exception is a removed leader that stepped down before a majority learned of its removal (`isRetiring`). The
+    /// voters may still take it for their leader, so at each timeout it tells them again that it no longer leads.
     private mutating func announceRetirementOrStopTimer(now: UInt64, into output: inout RaftOutput) {
         guard isRetiring else {
             electionDeadline = nil
@@ -80,7 +81,8 @@ extension RaftGroup {
             vote = candidate
             isHardStateUnwritten = true
             if role == .preCandidate { role = .follower }
-            // Give the candidate a full timeout to win. A member with nothing to do at the timeout needs no timer.
+            // Give the candidate a full timeout to win. The timer is needed only to stand for election, or for a
+            // removed leader to announce that it has stepped down.
             armElectionTimer(settings.electionTimeout, now: now)
             if !mayCampaign, !isRetiring { electionDeadline = nil }
         }
@@ -93,10 +95,10 @@ extension RaftGroup {
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
     ) {
-        // Adopt the candidate's term if it is higher, because the candidate would reject entries of the current term.
-        // The exception is a candidate that is not a member, which must not depose a live leader.
-        if candidateTerm > term, membership.contains(candidate) || !hasLiveLeader {
-            becomeFollower(term: candidateTerm, now: now, into: &output)
+        // Adopt a higher term, because the candidate would reject entries that are sent in the current one.
+        if candidateTerm > term {
+            let wouldOutsiderDeposeLeader = !membership.contains(candidate) && hasLiveLeader
+            if !wouldOutsiderDeposeLeader { becomeFollower(term: candidateTerm, now: now, into: &output) }
         }
         // If the request comes from this member's own leader, that leader has stopped leading.
         if candidate == leader, candidateTerm >= term { loseLeader(now: now, into: &output) }

@@ -1,4 +1,4 @@
-/// A follower and its leader (Raft §5.3).
+/// How a follower handles its leader's appends (Raft §5.3).
 extension RaftGroup {
     /// Handles an append from this term's leader (Raft §5.3). If the log has the entry that precedes the new ones, they
     /// are added and the reply follows in `flush`. Otherwise the append is refused at once.
@@ -15,8 +15,9 @@ extension RaftGroup {
         }
         // Committed entries are known to match, because they are in the log of every later leader (Raft §5.4.3).
         verifiedIndex = max(verifiedIndex, commitIndex)
-        // An entry before the log's base needs no check: it is in the snapshot, and therefore committed.
-        if append.previous.index >= log.base.index, !log.contains(append.previous) {
+        // An entry that is only in the snapshot is committed, so it is known to match too.
+        let isPreviousInSnapshot = append.previous.index < log.base.index
+        if !isPreviousInSnapshot, !log.contains(append.previous) {
             // A correct leader never contradicts committed entries.
             guard append.previous.index > commitIndex else { return }
             return refuse(append, to: sender, into: &output)
@@ -25,7 +26,8 @@ extension RaftGroup {
         advance(afterAccepting: append)
     }
 
-    /// Advances the verified index and the commit index after an append was accepted, and schedules the reply.
+    /// Called after an append was accepted. Records how far the log is now known to match the leader's
+    /// (`verifiedIndex`), advances the commit index, and schedules the reply.
     private mutating func advance(afterAccepting append: Append) {
         let lastSentIndex = append.previous.index + UInt64(append.entries.count)
         #if PLANTED_FAULTS
@@ -38,8 +40,9 @@ extension RaftGroup {
         // Entries after the verified index may be left over from another leader, so they must not be committed.
         commitIndex = max(commitIndex, min(append.commit, verifiedIndex))
         // Reply at the next flush if the append needs no write, and again when further entries become durable.
-        if append.entries.isEmpty || lastSentIndex <= durableIndex { isReplyDue = true }
-        if durableIndex < verifiedIndex { isReplyOwed = true }
+        let needsNoWrite = append.entries.isEmpty || lastSentIndex <= durableIndex
+        if needsNoWrite { isReplyDue = true }
+        if durableIndex < verifiedIndex { hasUnacknowledgedEntries = true }
     }
 
     /// Appends the entries that the log lacks, after removing any existing entries that conflict with them. Returns
@@ -52,7 +55,8 @@ extension RaftGroup {
         let firstMissing = entries.firstIndex { $0.index > log.base.index && term(at: $0.index) != $0.term }
         guard let firstMissing else { return true }  // The log already has all the entries.
         let index = entries[firstMissing].index
-        if index <= log.last.index {
+        let conflictsWithLog = index <= log.last.index
+        if conflictsWithLog {
             if index <= commitIndex { return false }
             truncate(from: index)
         }
@@ -73,7 +77,7 @@ extension RaftGroup {
     mutating func replyToLeader(into output: inout RaftOutput) {
         guard isReplyDue, isHardStateDurable, role == .follower, let leader else { return }
         isReplyDue = false
-        isReplyOwed = durableIndex < verifiedIndex
+        hasUnacknowledgedEntries = durableIndex < verifiedIndex
         let reply = AppendReply(
             match: min(durableIndex, verifiedIndex), received: verifiedIndex, commit: commitIndex, round: leaderRound)
         send(.appendReply(reply), to: leader, into: &output)

@@ -62,7 +62,8 @@ extension RaftGroup {
     public mutating func read(_ context: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard reads.count < settings.maxPendingReads else { throw .overloaded }
-        // A leadership check proves nothing for a read that came after it was sent, so such a read needs a new one.
+        // Only a round of appends that is sent after this call can confirm the read. Start a new round, unless one is
+        // still waiting to be sent.
         if !isRoundUnsent {
             isRoundUnsent = true
             round += 1
@@ -78,14 +79,15 @@ extension RaftGroup {
         guard !reads.isEmpty else { return }
         var answeredCount = 0
         while answeredCount < reads.count, isConfirmed(reads[answeredCount]) {
-            output.reads.append(
-                RaftRead(group: id, context: reads[answeredCount].context, index: reads[answeredCount].index))
+            let read = reads[answeredCount]
+            output.reads.append(RaftRead(group: id, context: read.context, index: read.index))
             answeredCount += 1
         }
         reads.removeFirst(answeredCount)
     }
 
-    /// Whether a read may be answered: its index is committed, and a majority has answered its leadership check.
+    /// Whether a read may be answered: its index is committed, and a majority has confirmed in the read's round or a
+    /// later one that this member still leads.
     private func isConfirmed(_ read: PendingRead) -> Bool {
         guard commitIndex >= read.index else { return false }
         var confirmations = isVoter ? 1 : 0
@@ -100,8 +102,10 @@ extension RaftGroup {
         if role == .leader {
             answerReads(into: &output)
             finishRemovals(now: now, into: &output)
-        } else if let leader, isLeaderConfirmed, !memberships.membership(at: commitIndex).isVoter(leader) {
-            // The leader's removal is committed, so it is about to step down. Start the election timer.
+        } else if let leader, isLeaderConfirmed {
+            let isLeaderRemoved = !memberships.membership(at: commitIndex).isVoter(leader)
+            guard isLeaderRemoved else { return }
+            // A removed leader is about to step down, so start the election timer.
             isLeaderConfirmed = false
             updateElectionTimer(now: now)
         }

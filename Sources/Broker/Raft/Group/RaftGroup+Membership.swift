@@ -14,9 +14,11 @@ extension RaftGroup {
         guard role == .leader else { throw .notLeader(leader: leader) }
         // A leader that has removed itself is about to hand over too.
         guard transfer == nil, membership.contains(member) else { throw .transferring }
-        // A second change while this leader's or an earlier leader's change is uncommitted could create two majorities
-        // that do not overlap.
-        guard memberships.latestIndex <= commitIndex, termStart <= commitIndex else { throw .changePending }
+        // Two uncommitted changes could create two majorities that do not overlap. Until this leader has committed an
+        // entry of its own term, a change by an earlier leader may still be pending.
+        let isLastChangeCommitted = memberships.latestIndex <= commitIndex
+        let hasCommittedInOwnTerm = termStart <= commitIndex
+        guard isLastChangeCommitted, hasCommittedInOwnTerm else { throw .changePending }
         guard let newMembership = membership.applying(change) else { throw .meaningless }
         if case .promote(let learner) = change {
             guard isReadyForPromotion(learner) else { throw .learnerBehind }
@@ -41,9 +43,9 @@ extension RaftGroup {
         for peer in progress.indices {
             progress[peer].isVoter = membership.isVoter(progress[peer].member)
             if membership.contains(progress[peer].member) {
-                progress[peer].leavesAt = nil
-            } else if progress[peer].leavesAt == nil {
-                progress[peer].leavesAt = now + settings.electionTimeout
+                progress[peer].trackingDeadline = nil
+            } else if progress[peer].trackingDeadline == nil {
+                progress[peer].trackingDeadline = now + settings.electionTimeout
             }
         }
         for newcomer in membership.voters + membership.learners
@@ -65,8 +67,9 @@ extension RaftGroup {
         guard memberships.latestIndex <= commitIndex else { return }
         let removalIndex = memberships.latestIndex
         progress.removeAll { peer in
-            guard let leavesAt = peer.leavesAt else { return false }
-            return !peer.isUp || peer.knownCommit >= removalIndex || leavesAt <= now
+            guard let trackingDeadline = peer.trackingDeadline else { return false }
+            let knowsOfRemoval = peer.knownCommit >= removalIndex
+            return !peer.isUp || knowsOfRemoval || trackingDeadline <= now
         }
         if !membership.contains(member) { handOver(afterRemovalAt: removalIndex, now: now, into: &output) }
     }
@@ -80,20 +83,22 @@ extension RaftGroup {
         let reachableVoters = progress.filter { $0.isVoter && $0.isUp }
         let successor = reachableVoters.max { $0.match < $1.match }
         if let successor { send(.timeoutNow, to: successor.member, into: &output) }
-        // This fulfils a pending transfer to the same member, so `stepDown` must not report it as aborted.
+        // If a transfer to the successor was pending anyway, clear it, so that `stepDown` does not report it as
+        // aborted.
         if successor?.member == transfer?.target { transfer = nil }
         stepDown(now: now, into: &output)
-        // A majority knows of the removal, so there is no need to keep announcing it as `stepDown` has arranged.
+        // `stepDown` has set `isRetiring`, to keep announcing that this member no longer leads. That is not needed
+        // here, because a majority already knows of the removal.
         isRetiring = false
         updateElectionTimer(now: now)
     }
 
     /// Tells the owner once, with a `removed` notice, that this member has applied its own removal. The notice waits
-    /// while the member still leads or is retiring, because the other members need it until then.
+    /// while the member still leads or must announce that it has stepped down, because the others need it until then.
     mutating func reportOwnRemoval(into output: inout RaftOutput) {
-        let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
+        let isRemoved = hasAppliedOwnAddition && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
-        isMemberApplied = false
+        hasAppliedOwnAddition = false
         output.notices.append(RaftNotice(group: id, kind: .removed))
     }
 

@@ -62,7 +62,8 @@ extension RaftGroup {
         if role == .leader {
             guard let peer = progressIndex(of: sender) else { return }
             let isPeerCurrent = status.leader == member && status.last == log.last && status.commit >= commitIndex
-            if !isPeerCurrent || !expectsNoReply(from: progress[peer]) { scheduleProbe(of: peer, now: now) }
+            if isPeerCurrent, expectsNoReply(from: progress[peer]) { return }
+            scheduleProbe(of: peer, now: now)
         } else if sender == leader, status.leader != sender {
             // The leader's own status says that it no longer leads.
             loseLeader(now: now, into: &output)

@@ -52,7 +52,7 @@ extension RaftGroup {
         for peer in progress.indices where progress[peer].isUp {
             sendWhatIsNew(peer, batch: &sharedBatch, now: now, into: &output)
         }
-        // The loop has sent the delayed commit index if it was due, and the latest leadership check.
+        // The peers have now been sent the latest round, and the commit index if its deadline had passed.
         if let deadline = commitUpdateDeadline, deadline <= now { commitUpdateDeadline = nil }
         isRoundUnsent = false
         sendTimeoutNow(now: now, into: &output)
@@ -70,18 +70,19 @@ extension RaftGroup {
         switch progress[peer].state {
         case .snapshot: requestSnapshotPiece(for: peer, now: now, into: &output)
         case .probe:
-            // Only one probe is in flight at a time, but a leadership check need not wait for its reply.
+            // Only one probe is in flight at a time. Pending reads need not wait for its reply, so a new round is still
+            // sent.
             if progress[peer].isPaused { return sendIfRoundIsNew(peer, now: now, into: &output) }
             progress[peer].isPaused = true
-            sendAppend(peer, isBare: progress[peer].isBareProbe, batch: &batch, now: now, into: &output)
+            sendAppend(peer, withoutEntries: progress[peer].isEmptyProbe, batch: &batch, now: now, into: &output)
         case .replicate:
             while progress[peer].next <= log.last.index, hasRoom(progress[peer].inflight) {
-                sendAppend(peer, isBare: false, batch: &batch, now: now, into: &output)
+                sendAppend(peer, withoutEntries: false, batch: &batch, now: now, into: &output)
             }
             // If no entries have carried the new commit index, send it alone once `commitUpdateDelay` has passed.
             let isCommitUpdateDue = if let commitUpdateDeadline { commitUpdateDeadline <= now } else { true }
             if progress[peer].sentCommit < commitIndex, isCommitUpdateDue {
-                sendAppend(peer, isBare: true, batch: &batch, now: now, into: &output)
+                sendAppend(peer, withoutEntries: true, batch: &batch, now: now, into: &output)
             }
             sendIfRoundIsNew(peer, now: now, into: &output)
         }
@@ -96,18 +97,18 @@ extension RaftGroup {
     private mutating func sendIfRoundIsNew(_ peer: Int, now: UInt64, into output: inout RaftOutput) {
         guard progress[peer].isVoter, progress[peer].sentRound < round else { return }
         var unusedBatch: [RaftEntry] = []
-        sendAppend(peer, isBare: true, batch: &unusedBatch, now: now, into: &output)
+        sendAppend(peer, withoutEntries: true, batch: &unusedBatch, now: now, into: &output)
     }
 
-    /// Sends the peer its next entries, or an append without entries if `isBare`. `batch` caches the entries, so that
-    /// followers at the same index share one array.
+    /// Sends the peer an append with its next entries, or an empty one if `withoutEntries` is true. `batch` caches the
+    /// entries, so that followers at the same index share one array.
     private mutating func sendAppend(
-        _ peer: Int, isBare: Bool, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
+        _ peer: Int, withoutEntries: Bool, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
     ) {
         let next = progress[peer].next
         guard let previousTerm = log.term(at: next - 1) else { return }
         var entries: [RaftEntry] = []
-        if !isBare, next <= log.last.index {
+        if !withoutEntries, next <= log.last.index {
             if batch.first?.index != next {
                 batch = log.entries(
                     from: next, maxBytes: settings.maxAppendBytes, maxCount: settings.maxAppendEntries)
@@ -121,7 +122,8 @@ extension RaftGroup {
         progress[peer].sentCommit = commitIndex
         progress[peer].sentRound = round
         progress[peer].expectAnswer(now: now, within: settings.retryInterval)
-        // Pipelining: move on without waiting for the reply. A probe does not, because it may well be refused.
+        // Advance `next` without waiting for the reply (pipelining). This is not done for a probe, which may well be
+        // refused.
         if let last = entries.last, progress[peer].state == .replicate {
             progress[peer].next = last.index + 1
             progress[peer].inflight.add(lastIndex: last.index, bytes: entries.reduce(0) { $0 + $1.size })
@@ -161,22 +163,24 @@ extension RaftGroup {
         guard role == .leader, let peer = progressIndex(of: sender), refusal.round <= round else { return }
         recordReply(from: peer, round: refusal.round, now: now)
         guard !isStale(refusal, from: peer) else { return }
-        // If the peer refuses at an index that it has acknowledged, its disk has lost entries. Raft assumes that this
-        // never happens, but without resetting `match` such a peer would never catch up. If the refusal is merely late,
-        // a lower `match` does no harm.
+        // A refusal at an index that the peer has acknowledged means that its disk has lost entries. Raft rules this
+        // out, but reset `match` anyway, or the peer would never catch up. If the refusal is only a late one, the reset
+        // does no harm.
         if refusal.previousIndex <= progress[peer].match { progress[peer].match = 0 }
         let lastPossibleMatch = log.lastPosition(through: refusal.hint.index, termAtMost: refusal.hint.term)
         // Go back by at least one entry, but do not resend what the peer has acknowledged.
-        let next = min(lastPossibleMatch.index + 1, refusal.previousIndex)
-        progress[peer].probe(from: max(next, progress[peer].match + 1), isBare: false)
+        let earlierIndex = min(lastPossibleMatch.index + 1, refusal.previousIndex)
+        let firstUnacknowledgedIndex = progress[peer].match + 1
+        progress[peer].probe(from: max(earlierIndex, firstUnacknowledgedIndex), withoutEntries: false)
         progress[peer].retryAt = nil
     }
 
-    /// Whether a refusal answers an append that no longer matters: one other than the current probe, one at an index
-    /// that the peer has since acknowledged, or any append once a snapshot is being sent.
+    /// Whether a refusal is outdated and must be ignored.
     private func isStale(_ refusal: AppendRefusal, from peer: Int) -> Bool {
         switch progress[peer].state {
+        // Only the answer to the current probe counts.
         case .probe: refusal.previousIndex != progress[peer].next - 1
+        // The peer has since acknowledged the entry that it lacked.
         case .replicate: refusal.previousIndex <= progress[peer].match
         case .snapshot: true
         }
@@ -258,7 +262,8 @@ extension RaftGroup {
     /// counts towards the majority if it is a voter and `ownIndex`, its own last durable index, is high enough.
     private func raiseIfOnMajority(_ index: UInt64, own ownIndex: UInt64, best newCommitIndex: inout UInt64) {
         guard index > newCommitIndex, mayCommitByCounting(index) else { return }
-        var replicaCount = isVoter && ownIndex >= index ? 1 : 0
+        let countsOwnCopy = isVoter && ownIndex >= index
+        var replicaCount = countsOwnCopy ? 1 : 0
         for peer in progress where peer.isVoter && peer.match >= index { replicaCount += 1 }
         if replicaCount >= membership.majority { newCommitIndex = index }
         #if PLANTED_FAULTS

@@ -45,8 +45,9 @@ extension RaftGroup {
         // entries at their indices, which the next write must replace.
         let lastWrittenIndex = firstUnwritten.map { $0 - 1 } ?? snapshotIndex
         let lastDroppableIndex = min(snapshotIndex, lastWrittenIndex)
-        var lastDroppedIndex = log.index(before: lastDroppableIndex, count: trailing, bytes: bytes)
+        var lastDroppedIndex = log.lastIndexToDrop(through: lastDroppableIndex, keeping: trailing, bytes: bytes)
         for peer in progress {
+            // A follower that is receiving an older snapshot will need the entries after it.
             guard let sentIndex = peer.snapshot?.position.index else { continue }
             let entriesToKeep = snapshotIndex - sentIndex
             if entriesToKeep <= settings.maxTransferEntries { lastDroppedIndex = min(lastDroppedIndex, sentIndex) }
@@ -57,8 +58,8 @@ extension RaftGroup {
     /// Whether a reachable follower still needs log entries that the newest snapshot covers. If these entries were
     /// dropped, the follower would have to receive the whole snapshot.
     ///
-    /// The owner polls this while it waits to drop those entries and free their memory. A slow follower still counts,
-    /// unless it has made no progress for `RaftSettings.maxStandstill`, measured from the first call at the earliest.
+    /// The owner polls this while it waits to drop those entries and free their memory. A follower no longer counts
+    /// once these calls have seen it make no progress for `RaftSettings.maxStandstill`.
     public mutating func isFollowerCatchingUp(now: UInt64) -> Bool {
         var isCatchingUp = false
         for peer in progress.indices {
@@ -126,9 +127,10 @@ extension RaftGroup {
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
         else { return }
-        // Do not advance if the follower made no progress, or has all pieces and is installing them. In the second case
-        // the last piece is retried until the reply shows that the installation has finished.
-        guard reply.nextOffset != progress[peer].snapshotOffset, !reply.isComplete else { return }
+        let hasOffsetChanged = reply.nextOffset != progress[peer].snapshotOffset
+        guard hasOffsetChanged else { return }
+        // The follower is installing the snapshot. The last piece is retried until it reports that it has finished.
+        if reply.isComplete { return }
         // The follower has nothing of this snapshot yet, so it gets the newest one.
         if reply.nextOffset == 0 { return progress[peer].sendSnapshot(snapshot) }
         progress[peer].snapshotOffset = reply.nextOffset
@@ -209,14 +211,14 @@ extension RaftGroup {
             replaceLog(with: mark)
         }
         snapshot = mark
-        if mark.membership.contains(member) { isMemberApplied = true }
+        if mark.membership.contains(member) { hasAppliedOwnAddition = true }
         // Everything in the snapshot is durable, committed and applied. The next flush tells the leader.
         durableIndex = max(durableIndex, index)
         verifiedIndex = max(verifiedIndex, index)
         commitIndex = max(commitIndex, index)
         appliedIndex = index
         isReplyDue = true
-        isReplyOwed = true
+        hasUnacknowledgedEntries = true
         // Elections were suspended during the installation, and the snapshot may have changed the membership.
         updateElectionTimer(now: now)
     }
@@ -228,7 +230,8 @@ extension RaftGroup {
         if let first = firstUnwritten, first <= index {
             // Some of the dropped entries were never written, so the stored log may have stale entries at their
             // indices and must be replaced.
-            firstUnwritten = index < log.last.index ? index + 1 : nil
+            let hasLaterEntries = index < log.last.index
+            firstUnwritten = hasLaterEntries ? index + 1 : nil
             isLogResetUnwritten = true
         }
     }

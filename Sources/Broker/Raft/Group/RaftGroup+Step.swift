@@ -54,7 +54,8 @@ extension RaftGroup {
             becomeFollower(term: message.term, now: now, into: &output)
         case .vote(let request):
             // Ignore the request while the leader is alive, so that a removed member cannot depose it (thesis §4.2.3).
-            if !request.isTransfer, hasLiveLeader, message.from != leader { return false }
+            let isWantedByLeader = request.isTransfer || message.from == leader
+            if hasLiveLeader, !isWantedByLeader { return false }
             becomeFollower(term: message.term, now: now, into: &output)
         case .appendReply, .appendRefusal, .voteReply, .status, .snapshotReply:
             // A sender that is not a member, such as a removed one, must not disrupt the group with its term.
@@ -69,7 +70,8 @@ extension RaftGroup {
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
-            // Every message carries the current term. A leader sends a probe, which also lets the sender catch up.
+            // Any answer tells the sender the current term. A leader answers with a probe, which also lets the sender
+            // catch up. Other members answer with their status.
             if let peer = progressIndex(of: message.from), progress[peer].isUp {
                 return scheduleProbe(of: peer, now: now)
             }
@@ -94,7 +96,7 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
-    /// Enters a term, and forgets all that concerned the previous leader.
+    /// Enters a new term, and resets the state that this member kept as a follower of the previous leader.
     mutating func beginTerm(_ newTerm: UInt64, vote newVote: MemberID?, into output: inout RaftOutput) {
         term = newTerm
         vote = newVote
@@ -103,7 +105,7 @@ extension RaftGroup {
         verifiedIndex = commitIndex
         leaderRound = 0
         isReplyDue = false
-        isReplyOwed = false
+        hasUnacknowledgedEntries = false
         setLeader(nil, into: &output)
     }
 
@@ -126,8 +128,8 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
-    /// Records who leads (nil if unknown), and notifies the owner if that has changed. The leader counts as unconfirmed
-    /// until `follow` confirms it.
+    /// Records who leads (nil if unknown), and notifies the owner if that has changed. The leader does not count as
+    /// alive until `follow` has handled a message from it.
     mutating func setLeader(_ newLeader: MemberID?, into output: inout RaftOutput) {
         isLeaderConfirmed = false
         guard newLeader != leader else { return }
@@ -146,12 +148,12 @@ extension RaftGroup {
         return leader != nil && isLeaderConfirmed
     }
 
-    /// Whether this member may stand for election: it is a voter, or its removal is not committed. In the second case
-    /// it may be the only one that knows of the removal, and the others may need its vote (thesis §4.2.2).
+    /// Whether this member may stand for election. A voter may, and so may a removed voter whose removal is not
+    /// committed yet: it may be the only member whose log is recent enough to win (thesis §4.2.2).
     var mayCampaign: Bool {
         if isVoter { return true }
-        // Check the previous membership instead of the one at the commit index, which is unknown after a restart.
-        // Changes happen one at a time, so the committed membership is either the latest or the previous one.
+        // While a change is uncommitted, the committed membership is the one before it, because changes happen one at a
+        // time. It is not looked up by `commitIndex`, which is too low after a restart.
         let isChangeUncommitted = memberships.latestIndex > commitIndex
         return isChangeUncommitted && memberships.membership(at: memberships.latestIndex - 1).isVoter(member)
     }
@@ -172,7 +174,8 @@ extension RaftGroup {
 
     /// Sets the election timer to between once and twice the delay, at random (Raft §5.2).
     mutating func armElectionTimer(_ delay: UInt64, now: UInt64) {
-        electionDeadline = now + delay + random.next() % max(delay, 1)
+        let jitter = random.next() % max(delay, 1)
+        electionDeadline = now + delay + jitter
     }
 
     func send(_ body: RaftMessage.Body, to peer: MemberID, into output: inout RaftOutput) {

@@ -43,7 +43,7 @@ internal import WarrenBasics
 /// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)" (Raft §);
 /// Ongaro, "Consensus: Bridging Theory and Practice" (thesis §).
 public struct RaftGroup: Sendable {
-    /// What a member is doing.
+    /// A member's part in the current term (Raft §5.1).
     public enum Role: Sendable {
         /// Follows a leader, or waits for one.
         case follower
@@ -51,7 +51,7 @@ public struct RaftGroup: Sendable {
         case preCandidate
         /// Stands for election.
         case candidate
-        /// Leads.
+        /// Accepts proposals and replicates them to the other members.
         case leader
     }
 
@@ -59,14 +59,14 @@ public struct RaftGroup: Sendable {
     public let id: UInt64
     /// The identity of this member within the group.
     public let member: MemberID
-    /// Times and limits.
+    /// The timeouts and flow limits, which must be the same for all members.
     public let settings: RaftSettings
 
-    /// Whether it currently leads, follows or stands for election.
+    /// Whether this member currently leads, follows or stands for election.
     public internal(set) var role = Role.follower
-    /// The latest term it has seen.
+    /// The latest term that this member has seen.
     public internal(set) var term: UInt64
-    /// Whom it voted for in this term.
+    /// The candidate that this member voted for in the current term, if any.
     public internal(set) var vote: MemberID?
     /// The leader of this term, as far as it is known.
     public internal(set) var leader: MemberID?
@@ -74,7 +74,7 @@ public struct RaftGroup: Sendable {
     public internal(set) var commitIndex: UInt64
     /// The highest index that has been passed to the owner to be applied.
     public internal(set) var appliedIndex: UInt64
-    /// The highest index that is durable here, as far as the owner has said.
+    /// The highest index that the owner has reported as written to this member's disk.
     public internal(set) var durableIndex: UInt64
     /// The position and the membership of the newest snapshot here.
     package internal(set) var snapshot: SnapshotMark
@@ -99,12 +99,12 @@ public struct RaftGroup: Sendable {
     /// and doubles with each attempt, in case the attempts fail because disks are slow.
     var electionWait: UInt64
 
-    /// Whether this member is a removed leader that stepped down without knowing that a majority had learned of its
-    /// removal.
+    /// Whether this member was removed while it led, and had to step down before a majority was known to have learned
+    /// of that. It then keeps telling the voters that it no longer leads.
     var isRetiring = false
-    /// Whether an applied membership has contained this member, and its removal has not been reported since. This tells
-    /// a removed member apart from a new one that has not yet applied the entry that adds it.
-    var isMemberApplied: Bool
+    /// Whether this member has applied a membership that contains it. If so, a later membership without it means that
+    /// it was removed; otherwise it is just a new member that is catching up. Reset once the removal is reported.
+    var hasAppliedOwnAddition: Bool
 
     // Durability.
     /// The ticket (sequence number) of the last write that was passed to the owner; 0 before the first.
@@ -130,8 +130,9 @@ public struct RaftGroup: Sendable {
     var leaderRound: UInt64 = 0
     /// Whether the leader gets a reply at the next flush.
     var isReplyDue = false
-    /// Whether the leader gets another reply when more entries are durable.
-    var isReplyOwed = false
+    /// Whether this follower has entries that are not durable yet, or that it has yet to acknowledge. If so, each
+    /// completed write causes a reply to the leader.
+    var hasUnacknowledgedEntries = false
     var incomingSnapshot: IncomingSnapshot?
 
     // As candidate.
@@ -200,8 +201,9 @@ public struct RaftGroup: Sendable {
         }
         // A snapshot may have been persisted before the hard state of its term, so the log's term may be higher.
         term = max(stored.hardState.term, log.last.term)
-        vote = term == stored.hardState.term ? stored.hardState.vote : nil
-        isMemberApplied = stored.snapshot.membership.contains(member)
+        let isStoredVoteCurrent = term == stored.hardState.term
+        vote = isStoredVoteCurrent ? stored.hardState.vote : nil
+        hasAppliedOwnAddition = stored.snapshot.membership.contains(member)
         // The commit index is not stored, so only the snapshot is known to be committed.
         commitIndex = base.index
         appliedIndex = base.index
@@ -220,16 +222,16 @@ public struct RaftGroup: Sendable {
     public var membership: Membership { memberships.latest }
     /// The membership that was in force at a log index, which must not be below `basePosition`.
     public func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
-    /// The last entry of the log.
+    /// The index and term of the log's last entry; `basePosition` if the log is empty.
     public var lastPosition: LogPosition { log.last }
     /// The position just before the oldest entry that is still in the log.
     public var basePosition: LogPosition { log.base }
-    /// Memory of the entries in the log, in bytes.
+    /// The total size of the inline payloads in the log, in bytes. Referenced bodies are not counted.
     public var logBytes: Int { log.byteCount }
     /// Whether this member leads and has applied the first entry of its term, and with it all entries that earlier
     /// leaders committed.
     public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
-    /// Whether this member votes.
+    /// Whether this member is a voter in the latest membership, even if that membership is not committed yet.
     public var isVoter: Bool { memberships.latest.isVoter(member) }
     /// The current term and vote, which may not be durable yet.
     package var hardState: HardState { HardState(term: term, vote: vote) }
@@ -239,7 +241,8 @@ public struct RaftGroup: Sendable {
 
     /// The entry at an index; nil when the log does not hold it.
     public func entry(at index: UInt64) -> RaftEntry? {
-        index > log.base.index && index <= log.last.index ? log[index] : nil
+        guard index > log.base.index, index <= log.last.index else { return nil }
+        return log[index]
     }
 
     /// The latest time at which `tick` must be called, in nanoseconds; nil if no timer is running. Read it after

@@ -17,12 +17,12 @@ public struct RaftOutput: Sendable {
     public var snapshotReads: [SnapshotRead] = []
     /// Snapshot pieces received from a leader. Once the last piece is durable, call `RaftGroup.snapshotInstalled`.
     public var snapshotPieces: [SnapshotPiece] = []
-    /// Events that the owner may want to know or show.
+    /// Changes of leader or membership, and other events that the owner may act on.
     public var notices: [RaftNotice] = []
-    /// The entries of writes and applies.
+    /// The entries of all `writes` and `applies`, each of which has a range in this array.
     var entries: [RaftEntry] = []
 
-    /// Creates an empty output.
+    /// Create one output and reuse it, so that its arrays are allocated only once.
     public init() {}
 
     /// The entries to be persisted.
@@ -84,7 +84,8 @@ public struct RaftRead: Hashable, Sendable {
     public let index: UInt64?
 }
 
-/// A request for the next piece of a snapshot, for a follower that is too far behind for the log.
+/// Asks the owner for the next piece of a snapshot. A follower needs the snapshot when the entries that it lacks are no
+/// longer in the leader's log.
 public struct SnapshotRead: Hashable, Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
@@ -101,7 +102,6 @@ public struct SnapshotRead: Hashable, Sendable {
 public struct SnapshotPiece: Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
-    /// The snapshot's position and membership.
     package let mark: SnapshotMark
     /// The offset of the piece in the snapshot; a piece at 0 replaces everything that came before.
     public let offset: UInt64
@@ -111,14 +111,14 @@ public struct SnapshotPiece: Sendable {
     public let isLast: Bool
 }
 
-/// Something that happened in a group.
+/// Tells the owner of an event in a group, such as a new leader.
 public struct RaftNotice: Equatable, Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
-    /// What happened.
+    /// The event, with its details.
     public let kind: Kind
 
-    /// What can happen.
+    /// The events that a group reports to its owner.
     public enum Kind: Equatable, Sendable {
         /// The known leader has changed; nil if there is none.
         case leader(MemberID?, term: UInt64)

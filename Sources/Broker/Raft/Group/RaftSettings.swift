@@ -7,10 +7,10 @@ public struct RaftSettings: Sendable {
     /// The upper limit of the election timeout, which doubles with each failed election. It doubles because on a busy
     /// machine a single disk sync can take longer than `electionTimeout`.
     public var maxElectionTimeout: UInt64 = 2_400_000_000
-    /// How long a follower waits before an election when its leader's node is known to be down: a random time between
-    /// once and twice this value. It can be much shorter than `electionTimeout`, because only the other followers need
-    /// time to notice the failure too. It doubles with each failed election, up to `maxElectionTimeout`. A member that
-    /// was told to stand for election also waits for this time before it tries again.
+    /// How long a follower waits before an election when its leader's node is known to be down. The actual wait is
+    /// random, between once and twice this value, and doubles with each failed election. It can be much shorter than
+    /// `electionTimeout`, because it only gives the other followers time to notice the failure too.
+    /// `RaftGroup.campaign(now:into:)` also retries after this time.
     public var failoverDelay: UInt64 = 10_000_000
     /// How long a leader waits for an answer before it asks again.
     public var retryInterval: UInt64 = 50_000_000

@@ -1,15 +1,16 @@
 /// The content of a log entry, which the Raft core never reads.
 ///
-/// Small commands go into `bytes`. A large body stays where the owner keeps it, and the entry carries a reference that
-/// only the owner understands, with the body's size for the flow limits. So a log of a million messages costs a few
-/// dozen bytes an entry, however large their bodies are, and copying an entry copies no body. This is a concrete type
-/// rather than a generic parameter, because an unspecialised generic call across modules costs four times a direct one,
-/// and specialising would put the whole core into the interface of the module.
+/// Small commands go into `bytes`. A large body stays where the owner keeps it, and the entry carries only a reference
+/// to it and its size. So an entry costs a few dozen bytes however large its body is, and copying an entry copies no
+/// body.
+///
+/// The payload is a concrete type instead of a generic parameter, because an unspecialised generic call across modules
+/// costs four times as much as a direct one.
 ///
 /// A reference has no meaning on another node. The sending owner therefore transmits the body along with the message,
 /// and the receiving owner replaces the reference with its own before it calls `step`.
 public struct RaftPayload: Equatable, Sendable {
-    /// Bytes that travel with the entry. Copying them copies a pointer.
+    /// The inline content, which is stored and sent as part of the entry.
     public var bytes: [UInt8]
     /// The owner's reference to the body; 0 if there is none.
     public var reference: UInt64
@@ -68,7 +69,7 @@ public struct RaftEntry: Equatable, Sendable {
 public struct LogPosition: Hashable, Sendable {
     /// The entry's index in the log, from 1. Index 0 is the position before the first entry.
     public let index: UInt64
-    /// The term of the entry there.
+    /// The term of the leader that created the entry; 0 at index 0.
     public let term: UInt64
 
     /// Creates the position of the entry with this index and term.

@@ -100,9 +100,9 @@ struct RaftLog: Sendable {
         for index in indices { byteCount -= self[index].payload.bytes.count }
     }
 
-    /// The last index that can be dropped if the newest entries up to `index` are to be kept: at most `count` of them,
-    /// with at most `bytes` of payload in total.
-    func index(before index: UInt64, count: UInt64, bytes: Int) -> UInt64 {
+    /// Steps back from `index` over the entries to keep, and returns the index before them. At most `count` entries are
+    /// kept, with at most `bytes` of payload in total.
+    func lastIndexToDrop(through index: UInt64, keeping count: UInt64, bytes: Int) -> UInt64 {
         var position = index
         var remainingBytes = bytes
         while position > base.index, index - position < count {
@@ -128,9 +128,9 @@ struct RaftLog: Sendable {
         return result
     }
 
-    /// The last entry at or before `index` whose term is at most `term`. Later entries cannot match a peer's log that
-    /// has `term` at `index`, so a whole term of conflicting entries is skipped in one round trip (Raft §5.3, last
-    /// paragraphs).
+    /// The last entry at or before `index` whose term is at most `term`. After a refused append, this is the last entry
+    /// that may still match the other log. Going straight to it skips a whole term of conflicting entries in one round
+    /// trip (Raft §5.3, last paragraphs).
     func lastPosition(through index: UInt64, termAtMost term: UInt64) -> LogPosition {
         var position = Swift.min(index, last.index)
         while position > base.index, let entryTerm = self.term(at: position), entryTerm > term { position -= 1 }

@@ -1,11 +1,9 @@
 /// A member's term and its vote in that term, which it must never forget (Raft figure 2).
 package struct HardState: Hashable, Sendable {
-    /// The latest term it has seen.
     package var term: UInt64
-    /// Whom it voted for in that term.
     package var vote: MemberID?
 
-    /// Creates a hard state. The defaults are those of a new member.
+    /// The defaults are those of a new member.
     package init(term: UInt64 = 0, vote: MemberID? = nil) {
         self.term = term
         self.vote = vote
@@ -42,7 +40,7 @@ package struct StoredState: Sendable {
     /// The entries of the stored log, in order. The snapshot may cover some of them.
     package var entries: [RaftEntry]
 
-    /// Creates a stored state. A member of a new group has only the snapshot `.beginning`.
+    /// For a member of a new group, pass only `snapshot: .beginning(…)`.
     package init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
         self.hardState = hardState
         self.snapshot = snapshot
@@ -82,7 +80,7 @@ package struct StoredState: Sendable {
 /// What is wrong with a stored log.
 package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
-        /// Entries are missing between this position and the damaged entry.
+        /// Entries are missing before the damaged entry. `behind` is the last position before the gap.
         case gap(behind: LogPosition)
         /// The entry's term is earlier than that of the entry before it.
         case order(behind: LogPosition)
@@ -90,7 +88,6 @@ package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible 
         case membership
     }
 
-    /// What is wrong with the entry.
     package let kind: Kind
     /// The index of the first damaged entry.
     package let index: UInt64

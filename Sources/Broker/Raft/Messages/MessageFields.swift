@@ -1,12 +1,12 @@
 internal import WarrenBasics
 
-/// Why bytes are not a message.
+/// Why bytes cannot be decoded as a Raft message.
 public enum RaftDecodingError: Error, Hashable, Sendable {
     /// The bytes end too early.
     case truncated
     /// Something follows the message.
     case trailingBytes
-    /// A number is too large for what it stands for, or not in its shortest form.
+    /// A number is too large for its field, or is not encoded in its shortest form.
     case badNumber
     /// A kind of message or entry that does not exist, or a flag that is neither 0 nor 1.
     case unknownKind
@@ -36,8 +36,9 @@ extension ByteReader {
         var shift: UInt64 = 0
         while true {
             let next = try byte()
-            // The tenth byte has room for only one more bit.
-            if shift == 63, next > 1 { throw .badNumber }
+            // Nine bytes hold 63 bits, so the tenth may add only one more.
+            let isTenthByte = shift == 63
+            if isTenthByte, next > 1 { throw .badNumber }
             value |= UInt64(next & 0x7f) << shift
             let isLastByte = next & 0x80 == 0
             if isLastByte {

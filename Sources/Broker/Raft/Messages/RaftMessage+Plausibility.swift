@@ -2,7 +2,8 @@ extension RaftMessage {
     /// Whether a correct member could have sent the message. Implausible messages are ignored, so that a peer's numbers
     /// cannot cause an overflow and no malformed entry gets into the log.
     var isPlausible: Bool {
-        guard term > 0 || mayHaveTermZero, term < RaftBounds.max else { return false }
+        if term == 0, !mayHaveTermZero { return false }
+        guard term < RaftBounds.max else { return false }
         switch body {
         case .append(let append): return isPlausible(append)
         case .appendReply(let reply):
@@ -23,8 +24,7 @@ extension RaftMessage {
         }
     }
 
-    /// Whether the message may have term 0: before its first term a member sends its status, and asks for and answers
-    /// pre-votes.
+    /// Whether a member can send this kind of message before the first election, while its term is still 0.
     private var mayHaveTermZero: Bool {
         switch body {
         case .status, .voteReply: true
@@ -35,7 +35,7 @@ extension RaftMessage {
 
     /// Whether a position can be in the sender's log, whose terms never exceed the term of the message.
     private func isPlausible(_ position: LogPosition) -> Bool {
-        // Only the position before the first entry has index 0 or term 0, and it has both.
+        // The position before the first entry has index 0 and term 0. In any other position, neither is 0.
         let areZerosConsistent = (position.index == 0) == (position.term == 0)
         return position.index < RaftBounds.max && position.term <= term && areZerosConsistent
     }
@@ -46,10 +46,8 @@ extension RaftMessage {
         guard isPlausible(append.previous), append.commit < RaftBounds.max else { return false }
         var previous = append.previous
         for entry in append.entries {
-            guard entry.index == previous.index + 1, entry.term >= previous.term, entry.term > 0, entry.term <= term
-            else {
-                return false
-            }
+            let followsPrevious = entry.index == previous.index + 1 && entry.term >= previous.term
+            guard followsPrevious, entry.term > 0, entry.term <= term else { return false }
             if entry.kind == .membership {
                 guard let membership = Membership(decoding: entry.payload.bytes), !membership.voters.isEmpty else {
                     return false

@@ -2,16 +2,16 @@
 public struct RaftMessage: Equatable, Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public var group: UInt64
-    /// The sender.
+    /// The member that sends the message.
     public var from: MemberID
-    /// The receiver.
+    /// The member that the message is for. Any other member ignores it.
     public var to: MemberID
     /// The sender's current term. A pre-vote request asks about the term after this one.
     public var term: UInt64
-    /// The content.
+    /// The kind of message, with the fields that are specific to that kind.
     public var body: Body
 
-    /// Makes a message.
+    /// Stores the fields without checking them. `RaftGroup.step` ignores a message that is not plausible.
     public init(group: UInt64, from: MemberID, to: MemberID, term: UInt64, body: Body) {
         self.group = group
         self.from = from
@@ -43,13 +43,14 @@ public struct RaftMessage: Equatable, Sendable {
     }
 }
 
-/// Entries of a leader, and the position that they follow.
+/// Raft's AppendEntries request: a leader's entries, and the position in the log that they follow.
 public struct Append: Equatable, Sendable {
     /// The position of the entry that precedes `entries`.
     public var previous: LogPosition
     /// The leader's commit index.
     public var commit: UInt64
-    /// The number of the leader's latest check that it still leads, which replies repeat (Raft §8, thesis §6.4).
+    /// Numbers the leader's checks that it still leads, which it makes before it answers reads. A follower repeats the
+    /// number in its reply (Raft §8, thesis §6.4).
     public var round: UInt64
     /// The entries; none if only the other fields are new.
     public var entries: [RaftEntry]
@@ -79,7 +80,7 @@ public struct AppendRefusal: Equatable, Sendable {
     public var round: UInt64
 }
 
-/// A candidate's request.
+/// Raft's RequestVote request, which is also used for pre-votes.
 public struct VoteRequest: Equatable, Sendable {
     /// Whether this is a pre-vote, which only asks whether the vote would be granted in the term after the message's.
     public var isPreVote: Bool
@@ -89,9 +90,9 @@ public struct VoteRequest: Equatable, Sendable {
     public var last: LogPosition
 }
 
-/// An answer to a candidate.
+/// Grants or refuses a vote or a pre-vote.
 public struct VoteReply: Equatable, Sendable {
-    /// Whether a pre-vote was asked for.
+    /// Whether this answers a request for a pre-vote instead of a real vote.
     public var isPreVote: Bool
     /// The term in which the candidate wants to be elected.
     public var candidacy: UInt64
@@ -99,35 +100,35 @@ public struct VoteReply: Equatable, Sendable {
     public var isGranted: Bool
 }
 
-/// A member's state, from which the receiver can tell that it is behind or no longer leads.
+/// A summary of the sender's state. From it, a leader learns that the sender is behind, and a follower learns that its
+/// leader has stepped down.
 ///
 /// When a node comes back, each group sends one status to its members there; the owner may put many into one frame.
 public struct GroupStatus: Equatable, Sendable {
     /// The leader that the member follows, or the member itself if it leads; nil if it knows of no live leader.
     public var leader: MemberID?
-    /// Its last entry.
+    /// The position of the last entry in the sender's log.
     public var last: LogPosition
-    /// Its commit index.
+    /// The highest index that the sender knows to be committed.
     public var commit: UInt64
 }
 
 /// A piece of a snapshot.
 public struct SnapshotChunk: Equatable, Sendable {
-    /// The snapshot's position and membership.
     package var mark: SnapshotMark
-    /// Where in the snapshot the bytes belong.
+    /// The offset of this piece in the snapshot, in bytes.
     public var offset: UInt64
     /// The contents of the piece, either inline or as a reference (see `RaftPayload`).
     public var payload: RaftPayload
-    /// Whether it is the last piece.
+    /// Whether this piece completes the snapshot, so that the follower can install it.
     public var isLast: Bool
 }
 
 /// How much of a snapshot has arrived.
 public struct SnapshotReply: Equatable, Sendable {
-    /// The index of the snapshot.
+    /// Identifies the snapshot by the last log index that it covers.
     public var index: UInt64
-    /// The offset that is wanted next.
+    /// The offset in the snapshot of the next byte that the follower needs.
     public var nextOffset: UInt64
     /// Whether the follower has received the whole snapshot and is installing it.
     public var isComplete: Bool

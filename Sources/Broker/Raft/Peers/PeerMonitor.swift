@@ -1,8 +1,6 @@
 /// A message that one node sends to another at regular intervals, for all groups together.
 package struct PeerHeartbeat: Hashable, Sendable {
-    /// The node that sends it.
     package var from: UInt32
-    /// The node that it is for.
     package var to: UInt32
     /// The sender's incarnation: higher after every start of the node, and never 0.
     package var incarnation: UInt64
@@ -19,7 +17,6 @@ package struct PeerHeartbeat: Hashable, Sendable {
 
 /// The work that a monitor gives to its owner, who then empties this output and uses it again.
 package struct PeerOutput: Sendable {
-    /// The heartbeats to send.
     package var heartbeats: [PeerHeartbeat] = []
     /// The events to pass to every group of the node, in this order.
     package var events: [PeerEvent] = []
@@ -60,7 +57,7 @@ package enum PeerEvent: Hashable, Sendable {
 package struct PeerMonitor: Sendable {
     private struct Peer: Sendable {
         let node: UInt32
-        /// The highest incarnation that was ever heard.
+        /// The highest incarnation that the peer has sent in a heartbeat; 0 before its first one.
         var incarnation: UInt64 = 0
         /// The number of heartbeats sent to the peer since its last message; nil if it was never heard or contact was
         /// lost.
@@ -68,18 +65,16 @@ package struct PeerMonitor: Sendable {
         var isUp = false
     }
 
-    /// This node.
     package let node: UInt32
-    /// This node's incarnation.
+    /// A number that is higher after every start of this node, and never 0.
     package let incarnation: UInt64
     /// Nanoseconds between heartbeats.
     package let interval: UInt64
-    /// The number of heartbeats that this node sends without receiving a message from a peer before the peer counts as
-    /// down.
+    /// A peer counts as down once this node has sent it this many heartbeats without hearing from it.
     package let maxSilentHeartbeats: Int
     /// Sorted by node.
     private var peers: [Peer] = []
-    private var nextHeartbeats: UInt64
+    private var nextHeartbeatTime: UInt64
 
     /// Starts with all peers down.
     ///
@@ -102,13 +97,12 @@ package struct PeerMonitor: Sendable {
         self.interval = interval
         self.maxSilentHeartbeats = maxSilentHeartbeats
         self.peers = peers.sorted().filter { $0 != node }.map { Peer(node: $0) }
-        nextHeartbeats = now
+        nextHeartbeatTime = now
     }
 
     /// The latest time at which `tick` must be called; nil if there are no peers.
-    package var nextDeadline: UInt64? { peers.isEmpty ? nil : nextHeartbeats }
+    package var nextDeadline: UInt64? { peers.isEmpty ? nil : nextHeartbeatTime }
 
-    /// Whether a peer is up.
     package func isUp(_ node: UInt32) -> Bool { peers.contains { $0.node == node && $0.isUp } }
 
     /// The nodes that are up, in order.
@@ -131,8 +125,8 @@ package struct PeerMonitor: Sendable {
 
     /// Sends heartbeats that are due, and counts peers as down that have been silent for too long.
     package mutating func tick(now: UInt64, into output: inout PeerOutput) {
-        guard now >= nextHeartbeats else { return }
-        nextHeartbeats = now + interval
+        guard now >= nextHeartbeatTime else { return }
+        nextHeartbeatTime = now + interval
         for peer in peers.indices {
             if let silentHeartbeats = peers[peer].silentHeartbeats {
                 peers[peer].silentHeartbeats = silentHeartbeats + 1
@@ -186,7 +180,7 @@ package struct PeerMonitor: Sendable {
         if let peer = peers.firstIndex(where: { $0.node == node }) { sendHeartbeat(to: peer, into: &output) }
     }
 
-    /// Marks a peer as down and as not heard, so that the next heartbeats tell it that nothing arrives from it.
+    /// Marks a peer as down and as silent. The next heartbeats then tell the peer that this node does not hear it.
     private mutating func loseContact(_ peer: Int, into output: inout PeerOutput) {
         peers[peer].silentHeartbeats = nil
         setDown(peer, into: &output)
