@@ -32,7 +32,6 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         package init() {}
     }
 
-    /// Host name or address.
     package var host: String
     /// The broker's AMQP port. The default is 5672, or 5671 with TLS.
     package var port: Int
@@ -64,18 +63,20 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Throws: `ClientError.badURI` with the reason.
     package init(_ text: String, user: String = "guest", password: String = "guest") throws(ClientError) {
-        guard let url = URLComponents(string: text), let scheme = url.scheme, scheme == "amqp" || scheme == "amqps",
+        guard let url = URLComponents(string: text), let scheme = url.scheme, ["amqp", "amqps"].contains(scheme),
             var host = url.host, !host.isEmpty
         else { throw .badURI("expected amqp://user:password@host:port/vhost") }
         // An IPv6 address is written in brackets, which are not part of the address.
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
-        let port = url.port ?? (scheme == "amqps" ? 5671 : 5672)
+        let usesTLS = scheme == "amqps"
+        let defaultPort = usesTLS ? 5671 : 5672
+        let port = url.port ?? defaultPort
         guard (1...65535).contains(port) else { throw .badURI("\(port) is not a port") }
         // No path means the virtual host "/"; the path "/" means the virtual host with an empty name.
         let virtualHost = url.path.isEmpty ? "/" : String(url.path.dropFirst())
         self.init(
             host: host, port: port, user: url.user ?? user, password: url.password ?? password,
-            virtualHost: virtualHost, tls: scheme == "amqps" ? TLS() : nil)
+            virtualHost: virtualHost, tls: usesTLS ? TLS() : nil)
         for item in url.queryItems ?? [] { try applyQueryParameter(item.name, item.value ?? "") }
     }
 

@@ -7,7 +7,6 @@ package import WarrenAMQP
 /// callback, requires ``eventLoop``. Debug builds assert this; release builds skip the check, because it would run for
 /// every message.
 package final class ClientChannel: @unchecked Sendable {
-    /// The event loop of the connection.
     package let eventLoop: any EventLoop
     let number: UInt16
     private let wire: ClientWire
@@ -16,7 +15,8 @@ package final class ClientChannel: @unchecked Sendable {
     private var endReason: ClientError?
     /// The message that is being received, from its method frame until the end of its body; nil between messages.
     private var content: PartialContent?
-    /// The encoded exchange and routing key of the message being received. This buffer and `header` are reused.
+    /// The encoded exchange and routing key of the message being received. This buffer and `header` are reused for each
+    /// message, to avoid allocations.
     private var address: [UInt8] = []
     private var header: [UInt8] = []
 
@@ -37,15 +37,13 @@ package final class ClientChannel: @unchecked Sendable {
     /// Called when the broker closed the channel or the connection ended.
     package var onEnd: ((ClientError) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
 
-    /// The maximum number of bytes kept of a body that arrives in several frames. The rest is discarded as it arrives.
-    /// The message's header still has the full size.
+    /// If a body arrives in several frames, only this many bytes of it are kept, and the rest is discarded. The
+    /// message's header still has the full size.
     package var keptBodyBytes = Int.max { willSet { eventLoop.assertInEventLoop() } }
 
     /// A delivered message; its bytes are valid during the callback.
     package struct Delivery {
-        /// Number of the delivery on its channel.
         package let tag: UInt64
-        /// Whether it was delivered before.
         package let isRedelivered: Bool
         package let message: ClientMessage
         package var body: UnsafeRawBufferPointer { message.body }
@@ -139,8 +137,8 @@ package final class ClientChannel: @unchecked Sendable {
         return wire.isWritable
     }
 
-    /// Whether the socket is read. A consumer that cannot keep up sets false, so that messages wait at the broker.
-    /// Replies on all channels of the connection wait too.
+    /// Whether the connection reads from its socket. A consumer that cannot keep up sets this to false, so that
+    /// messages wait at the broker. That also holds up the replies on all channels of the connection.
     package var isReading: Bool {
         get {
             eventLoop.assertInEventLoop()
@@ -213,8 +211,8 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveMethod(_ payload: UnsafeRawBufferPointer) {
         // A method frame starts with the IDs of the class and the method (2 bytes each).
         let id = payload.count >= 4 ? UInt32(bigEndian: payload.loadUnaligned(as: UInt32.self)) : 0
-        // `basic.deliver`, `basic.return` and `basic.get-ok` bypass the usual decoder, because their routing key need
-        // not be UTF-8.
+        // `basic.deliver` and `basic.return` bypass the usual decoder, because their routing key need not be UTF-8.
+        // `decodeMethod` does the same for `basic.get-ok`.
         if id == BasicDeliver.id.rawValue {
             receiveDeliver(payload)
         } else if id == BasicReturn.id.rawValue {
@@ -252,7 +250,7 @@ package final class ClientChannel: @unchecked Sendable {
         _ = try reader.readUInt32()
         let tag = try reader.readUInt64()
         let isRedelivered = try reader.readUInt8() != 0
-        // A copy of the reader stays at the exchange, for `keepAddress` below.
+        // Remember where the exchange and the routing key begin, so that their raw bytes can be kept below.
         var addressReader = reader
         let exchange = try reader.readShortBytes()
         let key = try reader.readShortBytes()
@@ -339,7 +337,8 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
-    /// Handles a method that the broker sends unasked. Any other method is the reply to the oldest pending call.
+    /// Handles confirms, consumer cancellations and the closing of the channel. Any other method is the reply to the
+    /// oldest pending call.
     private func receive(_ method: Method) {
         switch method {
         case .basicAck(let ack): onConfirm?(ack.deliveryTag, ack.multiple, true)

@@ -22,7 +22,6 @@ package final class ClientConnection: Sendable {
         self.serverProperties = serverProperties
     }
 
-    /// How long connecting may take.
     package static let connectTimeout = TimeAmount.seconds(5)
 
     /// Connects and logs in, on an event loop of `group`, or of the process's shared group if that is nil. If the
@@ -43,21 +42,24 @@ package final class ClientConnection: Sendable {
         // Create a handler and discard it, so that unreadable TLS files throw before a socket is opened.
         if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
         let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
+        // With a proxy, the socket goes to the proxy, which then opens a tunnel to the broker.
+        let socketHost = uri.proxy?.host.text ?? uri.host
+        let socketPort = uri.proxy?.port ?? uri.port
         do {
             let channel = try await bootstrap(on: loop)
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture { try addHandlers(to: channel, for: uri, wire: wire) }
                 }
-                .connect(host: uri.proxy?.host.text ?? uri.host, port: uri.proxy?.port ?? uri.port).get()
+                .connect(host: socketHost, port: socketPort).get()
             let properties = try await wire.opened.get()
             let connection = ClientConnection(channel: channel, wire: wire, serverProperties: properties)
-            if let token = uri.hooks?.token { connection.keepRenewingToken(uri.password, with: token) }
+            if let fetchToken = uri.hooks?.token { connection.keepRenewingToken(uri.password, with: fetchToken) }
             return connection
         } catch let error as ClientError {
             throw error
         } catch {
             let failure = connectFailure(error, to: uri)
-            // The channel never became active, so `channelInactive` does not end the wire.
+            // The socket never connected, so `channelInactive` is not called. End the wire here instead.
             loop.execute { wire.end(failure) }
             throw failure
         }

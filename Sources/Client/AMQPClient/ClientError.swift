@@ -3,7 +3,6 @@ internal import NIOPosix
 
 /// Why a client could not do what it was asked.
 package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The URI cannot be used.
     case badURI(String)
     /// A certificate or a key for TLS cannot be used.
     case badTLS(String)

@@ -2,7 +2,8 @@
 package struct ClientGreeting: Sendable {
     /// The name under which the broker lists the connection (RabbitMQ, "Connections": client-provided name).
     let connectionName: String?
-    /// Decides from the cluster name that the broker announces whether to log in. If not, the password is never sent.
+    /// Called with the cluster name that the broker announces. If it returns false, the client does not log in, so the
+    /// password is never sent.
     let acceptsCluster: @Sendable (String) -> Bool
 
     /// By default the connection has no name, and accepts a broker of any cluster.

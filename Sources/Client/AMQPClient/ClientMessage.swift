@@ -18,11 +18,10 @@ package struct ClientMessage {
     package var published: (exchange: String, routingKey: [UInt8]) {
         var reader = WireReader(address)
         // A name that is cut off counts as empty.
-        let exchange = try? reader.readShortBytes()
-        let key = try? reader.readShortBytes()
-        return (
-            exchange.map { String(decoding: $0, as: UTF8.self) } ?? "",
-            key.map(Array.init) ?? []
-        )
+        let exchangeBytes = try? reader.readShortBytes()
+        let keyBytes = try? reader.readShortBytes()
+        let exchange = exchangeBytes.map { String(decoding: $0, as: UTF8.self) } ?? ""
+        let routingKey: [UInt8] = keyBytes.map(Array.init) ?? []
+        return (exchange: exchange, routingKey: routingKey)
     }
 }

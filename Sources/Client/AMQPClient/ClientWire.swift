@@ -133,7 +133,8 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     /// two intervals (AMQP 0-9-1 §4.2.7), because the sockets of a frozen broker stay open.
     private func checkHeartbeats(halfInterval: TimeAmount) {
         let now = NIODeadline.now()
-        // Silence is not the broker's fault if this event loop was stalled or is not reading: its bytes may be unread.
+        // If this event loop was stalled or is not reading, the broker may have sent bytes that are still unread. So
+        // restart the timeout.
         let wasStalled = now - checkedAt > halfInterval * 2
         if wasStalled || !isReading { heardAt = now }
         checkedAt = now
@@ -153,7 +154,8 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         var bytes = unwrapInboundIn(data)
         if var buffered = partialFrame {
             partialFrame = nil
-            // Discard the bytes already parsed. Reads seldom end at a frame boundary, so the buffer would keep growing.
+            // Discard the bytes already parsed. Otherwise the buffer would keep growing, because a read seldom ends
+            // exactly at the end of a frame.
             buffered.discardReadBytes()
             buffered.writeBuffer(&bytes)
             bytes = buffered
@@ -246,10 +248,10 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
         // SASL PLAIN puts a zero byte before the user and before the password (RFC 4616 §2).
         let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
+        let mechanism = uri.hasExternalLogin ? "EXTERNAL" : "PLAIN"
+        let response: [UInt8] = uri.hasExternalLogin ? [] : plainResponse
         send(
-            ConnectionStartOK(
-                clientProperties: properties, mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
-                response: uri.hasExternalLogin ? [] : plainResponse, locale: "en_US"),
+            ConnectionStartOK(clientProperties: properties, mechanism: mechanism, response: response, locale: "en_US"),
             on: 0)
     }
 

@@ -1,9 +1,9 @@
-/// Callbacks through which a connection gets information that changes over time.
+/// Callbacks that can prevent a connection from being opened, and that supply its current login token.
 package final class ConnectionHooks: Hashable, Sendable {
     /// Returns why no connection may be opened now, such as a tunnel that is down; nil if there is no such reason.
     let obstacle: @Sendable () -> String?
-    /// Returns the current token, which replaces the password; nil if there is none at the moment. It is called once a
-    /// second, so it must cache the token until shortly before it expires.
+    /// Returns the current token, which replaces the password; nil if there is none at the moment. An open connection
+    /// calls this once a second, so the closure should return a cached token until that is about to expire.
     let token: (@Sendable () async -> String?)?
 
     /// Both closures may be called from any thread.

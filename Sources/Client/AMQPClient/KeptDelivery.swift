@@ -1,13 +1,11 @@
-/// A delivery that outlives the callback it was given to.
+/// A copy of a delivery, which stays valid after the `onDelivery` callback has returned.
 package struct KeptDelivery: Sendable {
-    /// Number of the delivery on its channel.
     package let tag: UInt64
     private let isRedelivered: Bool
     private let address: [UInt8]
     private let header: [UInt8]
     private let body: [UInt8]
 
-    /// Copies a delivery.
     package init(_ delivery: ClientChannel.Delivery) {
         tag = delivery.tag
         isRedelivered = delivery.isRedelivered

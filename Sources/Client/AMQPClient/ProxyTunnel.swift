@@ -34,10 +34,11 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
         case .http: protocolHandlers = [HTTPRequestEncoder(), ByteToMessageHandler(HTTPResponseDecoder())]
         case .socks5:
             // A host that is not an IP address is sent by name, for the proxy to resolve.
-            let address = try? SocketAddress(ipAddress: host.text, port: port)
-            protocolHandlers = [
-                SOCKSClientHandler(targetAddress: address.map { .address($0) } ?? .domain(host.text, port: port))
-            ]
+            if let ipAddress = try? SocketAddress(ipAddress: host.text, port: port) {
+                protocolHandlers = [SOCKSClientHandler(targetAddress: .address(ipAddress))]
+            } else {
+                protocolHandlers = [SOCKSClientHandler(targetAddress: .domain(host.text, port: port))]
+            }
         }
         for handler in protocolHandlers { try pipeline.addHandler(handler) }
         try pipeline.addHandler(self)
@@ -55,7 +56,8 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // In AMQP and in TLS the client speaks first, so no bytes may follow the SOCKS reply.
+        // With SOCKS, only bytes that follow the proxy's reply get here. There must be none, because in AMQP and in TLS
+        // the client speaks first.
         guard proxy.kind == .http else { return fail(.notUnderstood, context) }
         switch Self.unwrapInboundIn(data) {
         case .head(let head) where !(200..<300).contains(head.status.code):
@@ -96,7 +98,7 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
 
     private func fail(_ failure: ProxyServer.Failure, _ context: ChannelHandlerContext) {
         timer?.cancel()
-        onFailure.take()?(failure)
+        if let reportFailure = onFailure.take() { reportFailure(failure) }
         context.close(promise: nil)
     }
 }

@@ -25,8 +25,9 @@ package struct PublishTemplate: Sendable {
     package init(exchange: String, key: [UInt8]) {
         let template = PublishTemplate(exchange: exchange, routingKey: "", mandatory: true)
         // The last two bytes of the encoded method are the empty routing key and the flags. Replace the key.
-        method =
-            template.method.dropLast(2) + [UInt8(clamping: key.count)] + key.prefix(255) + template.method.suffix(1)
+        let bytesBeforeKey = template.method.dropLast(2)
+        let flags = template.method.suffix(1)
+        method = bytesBeforeKey + [UInt8(clamping: key.count)] + key.prefix(255) + flags
         header = template.header
     }
 

@@ -10,7 +10,8 @@ extension AMQPURI.TLS {
         let name = serverName ?? host
         do {
             let context = try NIOSSLContext(configuration: configuration)
-            // The server name indication must not be an address (RFC 6066 §3); the certificate must still contain it.
+            // An IP address may not be sent as the server name (RFC 6066 §3). The certificate is still checked against
+            // it.
             let indication = HostName(name).isAddress ? nil : name
             guard isProxied, verifies else {
                 return try NIOSSLClientHandler(context: context, serverHostname: indication)
@@ -35,7 +36,8 @@ extension AMQPURI.TLS {
     /// Builds the TLS configuration from these options, which includes reading the certificates and the key.
     private func makeConfiguration(isProxied: Bool) throws(ClientError) -> TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
-        // The socket's peer is the proxy, so the broker's host name is verified by the handler's callback instead.
+        // Through a proxy, the built-in check would compare the certificate with the proxy's address. So it is switched
+        // off, and `handler(host:isProxied:)` checks the broker's name itself.
         if isProxied { configuration.certificateVerification = .noHostnameVerification }
         if !verifies { configuration.certificateVerification = .none }
         if let authorities {

@@ -13,7 +13,7 @@ package struct BrokerAddress: Hashable, Sendable {
     package let urls: [String]
     /// The host, and the port if the user has named one. Safe to show.
     package let name: String
-    /// Whether the user has written the scheme.
+    /// Whether the address began with "http://" or "https://".
     package let hasScheme: Bool
     /// Whether plain HTTP was left out of ``urls``, because it would send the password unencrypted over the network.
     package let lacksPlainHTTP: Bool
@@ -29,13 +29,16 @@ extension BrokerAddress {
 
     /// Whether a word of the command line is meant as an address. Any other word is a subcommand.
     package static func looksLikeAddress(_ word: String) -> Bool {
-        word.lowercased() == "localhost" || word.contains(where: ".:/@[".contains)
+        let hasAddressPunctuation = word.contains { ".:/@[".contains($0) }
+        return word.lowercased() == "localhost" || hasAddressPunctuation
     }
 
     /// Takes a URL that the caller has already checked, such as the URL of a context.
     package init(url: String) {
         let parts = URLComponents(string: url)
-        name = (parts?.encodedHost ?? "") + (parts?.port.map { ":\($0)" } ?? "")
+        let host = parts?.encodedHost ?? ""
+        let portSuffix = parts?.port.map { ":\($0)" } ?? ""
+        name = host + portSuffix
         urls = [url]
         hasScheme = true
         lacksPlainHTTP = false
@@ -68,9 +71,10 @@ extension BrokerAddress {
         let httpsPorts = port.map { [$0] } ?? [Self.httpsPort, 443]
         let httpsURLs = httpsPorts.map { "https://\(host):\($0)" }
         let isLoopback = HostName(host).isLoopback
+        let loopbackURLs: [String] = httpURLs + httpsURLs.prefix(1)
         let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
         self.init(
-            urls: isLoopback ? httpURLs + httpsURLs.prefix(1) : remoteURLs,
+            urls: isLoopback ? loopbackURLs : remoteURLs,
             name: String(authority), hasScheme: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
     }
 
@@ -125,7 +129,8 @@ extension BrokerAddress {
     package func url(like other: String) -> String {
         let workingURL = URLComponents(string: other)
         let sameScheme = urls.filter { URLComponents(string: $0)?.scheme == workingURL?.scheme }
-        return sameScheme.first { URLComponents(string: $0)?.port == workingURL?.port } ?? sameScheme.first ?? urls[0]
+        let sameSchemeAndPort = sameScheme.first { URLComponents(string: $0)?.port == workingURL?.port }
+        return sameSchemeAndPort ?? sameScheme.first ?? urls[0]
     }
 
     private static func withoutLogin(_ text: Substring) -> Substring {

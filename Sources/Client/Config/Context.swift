@@ -14,7 +14,7 @@ package struct Context: Hashable, Sendable {
     package var user: String?
     /// Where the password comes from; `nil` to take it from the environment.
     package var password: PasswordSource?
-    /// Where a token comes from, which replaces user and password.
+    /// Where an access token comes from. If set, the token is used instead of a user and a password.
     package var token: PasswordSource?
     /// The PEM file of the authorities that sign the broker's certificate; `nil` for those of the system.
     package var authorities: String?
@@ -24,7 +24,7 @@ package struct Context: Hashable, Sendable {
     package var key: String?
     /// The colour in which the context's name is shown.
     package var color: ContextColor?
-    /// The vhost to list first; `nil` means all.
+    /// The vhost that the console shows when it starts; `nil` for all vhosts.
     package var vhost: String?
     /// Whether Warren refuses all actions that would change something on the broker.
     package var isReadOnly: Bool
@@ -40,13 +40,15 @@ package struct Context: Hashable, Sendable {
     package static let patienceRange = 2.0...300
     /// How many seconds a consumer may hold a message before Warren reports that as a problem.
     package var patience: Double?
-    /// The names of the queues that are meant to lose messages; `*` stands for any text.
+    /// Queues that are expected to drop messages, so that this is not reported as a problem. In a name, `*` stands for
+    /// any text.
     package var lossyQueues: [String] = []
-    /// Whether Warren may write messages to the disk by itself: safety copies, and the copy of a purge.
+    /// Whether Warren may save messages to disk without being asked, as it does for safety copies and before a purge.
     package var allowsCopies = true
     /// Which proxy the connections use.
     package var proxies = ProxyRules.environment
-    /// The command that opens the ``Tunnel``: program and arguments, or a single text for a shell; empty for none.
+    /// The command that opens a ``Tunnel`` to the broker, such as `ssh`; empty if there is none. It is either a program
+    /// followed by its arguments, or a single string that a shell runs.
     package var tunnelCommand: [String] = []
     /// The environment variables that hold the passwords and tokens of any context. They are hidden from the tunnel
     /// command.
@@ -62,11 +64,12 @@ package enum ContextColor: String, CaseIterable, Sendable {
 package enum PasswordSource: Hashable, Sendable {
     /// The first line of a file, by its absolute path.
     case file(String)
-    /// The first line that a command prints: program and arguments, or a single text for a shell.
+    /// The first line that a command prints. The command is a program followed by its arguments, or a single string
+    /// that a shell runs.
     case command([String])
     /// A variable of the environment, by its name.
     case environment(String)
-    /// The password itself, from a file of mode 0600.
+    /// The password itself, written in the configuration file. Only its owner may have access to that file.
     case plain(String)
 }
 
@@ -80,13 +83,17 @@ extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible,
         switch self {
         case .file(let path): "\(secret.rawValue)_file \(path)"
         // Show only the program's name, because the arguments may contain a secret.
-        case .command(let command): "\(secret.rawValue)_command \(command.first?.prefix { !$0.isWhitespace } ?? "")"
+        case .command(let command): "\(secret.rawValue)_command \(Self.programName(of: command))"
         case .environment(let name): "\(secret.rawValue)_env \(name)"
         case .plain: "\(secret.rawValue) ***"
         }
     }
 
-    /// Describes where the password comes from. A plain password is masked.
+    private static func programName(of command: [String]) -> Substring {
+        // A command for a shell is a single string, whose first word is the program.
+        command.first?.prefix { !$0.isWhitespace } ?? ""
+    }
+
     package var debugDescription: String { description }
     /// Exposes only the description, so that `dump` does not show a password.
     package var customMirror: Mirror { Mirror(self, children: ["source": description]) }

@@ -30,8 +30,8 @@ import Yams
 ///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
 /// ```
 ///
-/// Beside `contexts` there may be `notify` (``Notify``). Only the address is required.
-/// An unknown field is an error that names the line and the field.
+/// Only the address of a context is required. The file may also have a `notify` section (``Notify``). An unknown field
+/// is an error that names the line and the field.
 package struct ContextFile: Sendable {
     /// The contexts in the order of the file.
     package let contexts: [Context]
@@ -83,7 +83,8 @@ package struct ContextFile: Sendable {
         }
         var contexts = try readContexts(list, in: yaml, file: file, mode: mode, home: home)
         // Collect the variables that hold any context's secret, to hide them from the notify and tunnel commands.
-        for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
+        let secretSources = contexts.flatMap { [$0.password, $0.token] }
+        for case .environment(let name)? in secretSources {
             notify.secretVariables.insert(name)
         }
         for index in contexts.indices { contexts[index].secretVariables = notify.secretVariables }
@@ -223,12 +224,15 @@ private struct ContextReader {
             throw yaml.error(
                 node, "\(path).\(givenSecrets[0])", "only one of \(givenSecrets.joined(separator: ", ")) is allowed")
         }
-        if givenSecrets.first?.hasPrefix("token") == true, let node = given["user"] {
+        let usesToken = givenSecrets.first?.hasPrefix("token") ?? false
+        if usesToken, let node = given["user"] {
             throw yaml.error(node, path + ".user", "leave it out: the broker takes the user from the token")
         }
-        for (field, requiredField) in [("certfile", "keyfile"), ("keyfile", "certfile")]
-        where given[requiredField] == nil {
-            if let node = given[field] { throw yaml.error(node, "\(path).\(field)", "\(requiredField) is missing") }
+        if let node = given["certfile"], given["keyfile"] == nil {
+            throw yaml.error(node, path + ".certfile", "keyfile is missing")
+        }
+        if let node = given["keyfile"], given["certfile"] == nil {
+            throw yaml.error(node, path + ".keyfile", "certfile is missing")
         }
     }
 
@@ -293,6 +297,7 @@ private struct ContextReader {
         case "password_env", "token_env": return .environment(text)
         case "password_file", "token_file": return try file(field).map(PasswordSource.file)
         default:
+            // The field is `password`.
             try checkPrivate(mode, field, otherwise: "use password_file, password_command or password_env")
             return .plain(text)
         }

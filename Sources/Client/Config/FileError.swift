@@ -18,8 +18,8 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// The error as one line without control characters. The location comes last, because the end may be cut off:
-    /// `purge: there is no key 'x1' (keys.yaml:7)`.
+    /// The error as one line without control characters, such as `purge: there is no key 'x1' (keys.yaml:7)`. The
+    /// location comes last, so that the reason is still visible if the line is cut off.
     package var description: String {
         let lineSuffix = line.map { ":\($0)" } ?? ""
         let location = file.map { " (\($0)" + lineSuffix + ")" } ?? ""

@@ -15,12 +15,13 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
         var addressList: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(host.text, String(number), &hints, &addressList) == 0, let addressList else { return false }
         defer { freeaddrinfo(addressList) }
-        return sequence(first: addressList.pointee) { $0.ai_next?.pointee }.contains { address in
+        let addresses = sequence(first: addressList.pointee) { $0.ai_next?.pointee }
+        return addresses.contains { address in
             let descriptor = socket(address.ai_family, address.ai_socktype, address.ai_protocol)
             guard descriptor >= 0 else { return false }
             defer { close(descriptor) }
-            // On loopback, connecting blocks only if the listener's backlog is full, so a timeout means that the port
-            // is open.
+            // On loopback, connecting blocks only if a listener's backlog is full. So a timeout, which is reported as
+            // `EINPROGRESS`, also means that the port is open.
             var timeout = timeval(tv_sec: 1, tv_usec: 0)
             setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
             return connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
@@ -31,8 +32,9 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
 extension Context {
     private static let defaultPorts = ["http": 15672, "https": 443, "amqp": 5672, "amqps": 5671]
 
-    /// The local ports of the tunnel: the proxy's port (`ssh -D`), or else the ports in the context's URLs.
-    /// `management` has only those that lead to the management API; the tunnel is ready when one of them is open.
+    /// The ports on this machine that the tunnel command is expected to open. That is the proxy's port if the context
+    /// has a proxy (`ssh -D`), and otherwise the ports in its URLs. The tunnel is ready once one of the `management`
+    /// ports is open.
     var tunnelPorts: (management: [LocalPort], all: [LocalPort]) {
         guard case .always(let proxy) = proxies else {
             return (management: Self.loopbackPorts(of: urls), all: Self.loopbackPorts(of: urls + amqpURLs))

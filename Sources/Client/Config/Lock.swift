@@ -22,7 +22,8 @@ package struct Lock: Hashable, Sendable {
     /// Creates a lock that is closed unless the endpoint is on this machine. The context's `locked` setting overrides
     /// that.
     package init(name: String, isLoopback: Bool, locked: Bool? = nil) {
-        self.init(name: name, closes: locked ?? !isLoopback)
+        let isLockedByDefault = !isLoopback
+        self.init(name: name, closes: locked ?? isLockedByDefault)
     }
 
     /// Whether the lock is closed at the time `now`, so that changes are refused.

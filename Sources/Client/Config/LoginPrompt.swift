@@ -7,12 +7,12 @@ package enum LoginPrompt {
 
     /// The settings of the terminal before the echo was switched off, for the signal handler.
     ///
-    /// They are on the heap because Swift 6.3 reserves only 57 bytes for a global that is initialised with `termios()`.
+    /// They are on the heap to avoid a bug in Swift 6.3, which reserves only 57 bytes for a global `termios`.
     /// `tcgetattr` writes 60, and would overwrite the next global.
     private nonisolated(unsafe) static let originalSettings = UnsafeMutablePointer<termios>.allocate(capacity: 1)
 
-    /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
-    /// cannot be switched off.
+    /// Asks for the user name, unless `user` is given, and then for the password. Returns nil if ctrl-d is pressed or
+    /// the echo cannot be switched off.
     package static func ask(user: String?, at brokerName: String) async -> Login? {
         // Reading blocks, so use a separate thread instead of Swift's cooperative thread pool.
         await withCheckedContinuation { continuation in
@@ -67,16 +67,18 @@ package enum LoginPrompt {
         }
         var silentSettings = settingsWithoutEcho
         // `TCSAFLUSH` discards input that was typed ahead, because that input has already been echoed.
-        return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silentSettings) == 0 ? read() : nil
+        guard tcsetattr(STDIN_FILENO, TCSAFLUSH, &silentSettings) == 0 else { return nil }
+        return read()
     }
 
     private static var settingsWithoutEcho: termios {
         var silentSettings = originalSettings.pointee
         // Echo only the line break that ends the password.
-        silentSettings.c_lflag = (silentSettings.c_lflag & ~tcflag_t(ECHO)) | tcflag_t(ECHONL)
+        silentSettings.c_lflag &= ~tcflag_t(ECHO)
+        silentSettings.c_lflag |= tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
-        withUnsafeMutableBytes(of: &silentSettings.c_cc) { $0[Int(VSUSP)] = noKey }
+        withUnsafeMutableBytes(of: &silentSettings.c_cc) { controlKeys in controlKeys[Int(VSUSP)] = noKey }
         return silentSettings
     }
 }

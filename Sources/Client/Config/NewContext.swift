@@ -21,8 +21,8 @@ package struct NewContext: Hashable, Sendable {
     ///
     /// - Throws: If the configuration would refuse it. The error names the field.
     package func checked() throws(FileError) -> Context {
-        try parse("contexts:\n" + lines(indent: 2).joined(separator: "\n"), URL(filePath: "/config.yaml"))
-            .context(named: name)
+        let text = "contexts:\n" + lines(indent: 2).joined(separator: "\n")
+        return try parse(text, URL(filePath: "/config.yaml")).context(named: name)
     }
 
     /// Adds the context to the user's file, which is created if necessary. The rest of the file stays unchanged.
@@ -58,11 +58,17 @@ package struct NewContext: Hashable, Sendable {
             throw FileError(file: before.file, reason: "the context '\(name)' already exists; choose another name")
         }
         let newText = inserted(into: text, root: try YAMLFile(text, name: before.file).root?.mapping)
-        // The new text must differ only by the added context.
-        guard let after = try? parse(newText, file), after.notify == before.notify,
-            after.contexts.filter({ $0.name != name }) == before.contexts, after.contexts.count > before.contexts.count
-        else { throw FileError(file: before.file, reason: "Warren cannot edit this layout; add the context by hand") }
+        guard let after = try? parse(newText, file), isOnlyChange(from: before, to: after) else {
+            throw FileError(file: before.file, reason: "Warren cannot edit this layout; add the context by hand")
+        }
         return newText
+    }
+
+    /// Whether `after` has gained this context, and is otherwise the same as `before`.
+    private func isOnlyChange(from before: ContextFile, to after: ContextFile) -> Bool {
+        let otherContexts = after.contexts.filter { $0.name != name }
+        let wasAdded = after.contexts.count > before.contexts.count
+        return wasAdded && otherContexts == before.contexts && after.notify == before.notify
     }
 
     /// Parses the text only to validate it. The file is assumed to be private, so that passwords in it are accepted.
@@ -84,11 +90,14 @@ package struct NewContext: Hashable, Sendable {
             return fileLines.joined(separator: newline) + newline
         }
         let contextsNode = sections[contextsIndex].value
-        if !insertIntoBraces(of: contextsNode, in: &fileLines) {
+        let didInsertIntoBraces = insertIntoBraces(of: contextsNode, in: &fileLines)
+        if !didInsertIntoBraces {
             // Add the context at the end of the section, indented like the first existing context.
-            let nextSectionLine = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
+            let nextSection = sections.dropFirst(contextsIndex + 1).first
+            let nextSectionLine = nextSection?.key.mark.map { $0.line - 1 }
             let insertionIndex = Self.endOfSection(before: nextSectionLine, in: fileLines, margin: margin)
-            let indent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
+            let existingIndent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 }
+            let indent = existingIndent ?? margin + 2
             fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
         }
         return fileLines.joined(separator: newline) + newline
@@ -100,11 +109,13 @@ package struct NewContext: Hashable, Sendable {
             fileLines.indices.contains(mark.line - 1)
         else { return false }
         let line = fileLines[mark.line - 1].unicodeScalars
+        // The parser counts lines and columns from 1.
         guard line.dropFirst(mark.column - 1).first == "{" else { return false }
         let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
         let separator = mapping.isEmpty ? "" : ", "
-        fileLines[mark.line - 1] =
-            String(line.prefix(mark.column)) + entry + separator + String(line.dropFirst(mark.column))
+        let throughBrace = String(line.prefix(mark.column))
+        let afterBrace = String(line.dropFirst(mark.column))
+        fileLines[mark.line - 1] = throughBrace + entry + separator + afterBrace
         return true
     }
 
@@ -115,9 +126,9 @@ package struct NewContext: Hashable, Sendable {
         var endIndex = min(fileLines.count, nextSectionLine ?? fileLines.count)
         while endIndex > 0 {
             let previousLine = fileLines[endIndex - 1]
-            guard previousLine.allSatisfy(\.isWhitespace) || previousLine.dropFirst(margin).hasPrefix("#") else {
-                break
-            }
+            let isBlank = previousLine.allSatisfy(\.isWhitespace)
+            let isTopLevelComment = previousLine.dropFirst(margin).hasPrefix("#")
+            guard isBlank || isTopLevelComment else { break }
             endIndex -= 1
         }
         return endIndex
@@ -142,7 +153,10 @@ package struct NewContext: Hashable, Sendable {
 
     /// A text as a YAML scalar, in single quotes unless it is one plain word.
     private static func quoted(_ text: String) -> String {
-        text.wholeMatch(of: /[A-Za-z][A-Za-z0-9._\/-]*/) != nil ? text : "'\(text.replacing("'", with: "''"))'"
+        let isPlainWord = text.wholeMatch(of: /[A-Za-z][A-Za-z0-9._\/-]*/) != nil
+        if isPlainWord { return text }
+        let escapedText = text.replacing("'", with: "''")
+        return "'\(escapedText)'"
     }
 
     /// Writes a temporary file and renames it, so that a full disk or a crash leaves the old file.

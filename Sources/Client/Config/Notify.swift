@@ -9,11 +9,10 @@ import Yams
 ///   bell: false     # default: true unless there is a command
 /// ```
 package struct Notify: Hashable, Sendable {
-    /// Whether the terminal's bell rings.
     package var ringsBell = true
     /// The program to run, and its arguments; empty for none.
     package var command: [String] = []
-    /// After this time the command is killed.
+    /// How long the command may run before it is killed.
     package var timeout: Duration = .seconds(10)
 
     /// The environment variables that hold passwords or tokens. They are hidden from the command.
@@ -22,7 +21,6 @@ package struct Notify: Hashable, Sendable {
     /// The default, which only rings the bell.
     package init() {}
 
-    /// Whether the bell or a command is on.
     package var isOn: Bool { ringsBell || !command.isEmpty }
 }
 

@@ -4,15 +4,13 @@ import Foundation
 package struct PasswordError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Where the password should have come from.
     package var source: String
-    /// What went wrong.
     package var reason: String
 
-    /// The error as one line for the user.
     package var description: String { "\(source): \(reason)" }
 }
 
 extension PasswordSource {
-    /// What a source provides. The raw value is the prefix of its fields in the configuration, as in `token_file`.
+    /// The kind of secret to read. The raw value begins the names of its configuration fields, as in `token_file`.
     package enum Secret: String, Sendable {
         case password, token
 
@@ -20,7 +18,7 @@ extension PasswordSource {
         fileprivate var maxLength: Int { self == .password ? 4096 : 16_384 }
     }
 
-    /// How long a command may take while the console is open.
+    /// How long a password command may take while the console is using the terminal.
     private static let backgroundLimit: Duration = .seconds(30)
 
     /// Reads the password from its source. A command may ask the user something at the terminal, so call this before a
@@ -47,13 +45,14 @@ extension PasswordSource {
     ///
     /// - Throws: If the file cannot be read, or its first line is empty or not text.
     package static func read(_ secret: Secret = .password, file path: String) throws(PasswordError) -> String {
+        let source = PasswordSource.file(path)
         let text: String
         do throws(FileError) {
             text = try YAMLFile.text(of: URL(filePath: path))
         } catch let failure {
-            throw file(path).error(secret, failure.reason)
+            throw source.error(secret, failure.reason)
         }
-        return try file(path).firstLine(of: Data(text.utf8), secret)
+        return try source.firstLine(of: Data(text.utf8), secret)
     }
 
     /// Reads the secret from this source. `limit` and `hasTerminal` apply only if the source is a command.
@@ -80,7 +79,9 @@ extension PasswordSource {
             do throws(UserCommand.Failure) {
                 output = try await UserCommand(words: program, limit: limit, hasTerminal: hasTerminal).run()
             } catch let failure {
-                throw error(secret, failure.reason + (hasTerminal ? "" : "; run it in a shell to see why"))
+                // Without a terminal, the command's own error output was discarded.
+                let advice = hasTerminal ? "" : "; run it in a shell to see why"
+                throw error(secret, failure.reason + advice)
             }
             return try firstLine(of: Data(output), secret)
         }

@@ -12,7 +12,7 @@ import WarrenProxy
 /// The command that forwards a local port to a context's broker, such as `ssh -N -L …`. It runs until this process
 /// ends, and is started again when it dies. It has no terminal; only the last line of its output is ever shown.
 package final class Tunnel: Sendable {
-    /// Why a tunnel is not open, without control characters.
+    /// Why a tunnel could not be opened. The description contains no control characters, so it is safe to print.
     package struct Failure: Error, Hashable, CustomStringConvertible {
         package let description: String
     }
@@ -36,7 +36,8 @@ package final class Tunnel: Sendable {
 
     private let command: UserCommand
 
-    /// The tunnel's local ports. `all` must be free before the command starts, and it must open one of `management`.
+    /// The tunnel's local ports. All of them must be free before the command starts. The tunnel counts as open once the
+    /// command listens on one of the `management` ports.
     private let ports: (management: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
     /// The most recent process of the tunnel command that succeeded in opening the port. It may have ended since.
@@ -100,7 +101,8 @@ package final class Tunnel: Sendable {
         while true {
             if let runningProcess = process.take() {
                 let openedAt = ContinuousClock.now
-                notify(.down("the tunnel command \(await runningProcess.end.value)"))
+                let howItEnded = await runningProcess.end.value
+                notify(.down("the tunnel command \(howItEnded)"))
                 // If the tunnel stayed open for a long time, start again with the shortest pause.
                 if .now - openedAt > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
             }
@@ -149,8 +151,8 @@ package final class Tunnel: Sendable {
 
 /// One run of a tunnel command, in its own POSIX session and process group.
 private final class TunnelProcess: Sendable {
-    /// Runs the command together with a watchdog. The watchdog waits until a pipe from this process closes, and then
-    /// kills the process group. The tunnel therefore ends even if this process crashes or is killed.
+    /// A shell script that runs the tunnel command together with a watchdog. The watchdog waits until a pipe from
+    /// Warren closes, and then kills the process group. The tunnel therefore ends even if Warren crashes or is killed.
     private static let script = """
         exec 3<&0 </dev/null
         (trap '' TERM; read line <&3; kill -TERM 0; sleep 2; kill -KILL 0) >/dev/null 2>&1 &
@@ -167,8 +169,8 @@ private final class TunnelProcess: Sendable {
 
     /// The process group IDs of the running tunnel commands.
     private static let groups = Mutex<Set<Int32>>([])
-    /// Registers an exit handler, on first use, that waits for the commands to end. The watchdog alone ends them a
-    /// moment later, so the next run of `warren` in a script would find the port in use.
+    /// On first use, registers an exit handler that ends the tunnel commands and waits for them. Without it, they would
+    /// outlive this process for a moment, and the next run of `warren` in a script would find the port in use.
     private static let registerExitHandlerOnce: Void = { atexit { TunnelProcess.endAll() } }()
 
     private let state = State()
@@ -180,7 +182,8 @@ private final class TunnelProcess: Sendable {
         let hasEnded = Atomic(false)
     }
 
-    /// The context's command with its watchdog, without secrets in its environment.
+    /// The context's tunnel command, wrapped in the watchdog ``script``. Passwords and tokens are removed from its
+    /// environment.
     static func command(for context: Context) -> UserCommand {
         let words = UserCommand.program(for: context.tunnelCommand)
         var command = UserCommand(words: ["/bin/sh", "-c", script, "warren-tunnel"] + words, limit: .zero)

@@ -46,8 +46,8 @@ package struct UserCommand: Sendable {
         self.isOutputKept = isOutputKept
     }
 
-    /// The program and arguments for a command of the configuration. A command that is a single string is run by
-    /// `/bin/sh`.
+    /// The program and arguments that run a command from the configuration file. A single string is run by `/bin/sh`. A
+    /// list of several strings is run as a program with its arguments, without a shell.
     static func program(for words: [String]) -> [String] {
         (words.count == 1 ? ["/bin/sh", "-c"] : ["/usr/bin/env"]) + words
     }
@@ -105,13 +105,14 @@ package struct UserCommand: Sendable {
     private static func reason(of error: any Error) -> String {
         guard let error = error as? SubprocessError else { return "cannot be run: \(error)" }
         if error.code == .outputLimitExceeded { return "its output is larger than \(YAMLFile.maxSize) bytes" }
-        let cause = error.underlyingError ?? (error.code == .executableNotFound ? .noSuchFileOrDirectory : nil)
+        var cause = error.underlyingError
+        if cause == nil, error.code == .executableNotFound { cause = .noSuchFileOrDirectory }
         return "cannot be run: \(cause?.description ?? error.description)"
     }
 
     /// Chooses the command's standard input, output and error, then runs it and returns its exit status and output.
     private func execute() async throws -> (TerminationStatus, [UInt8]) {
-        // A command need not read its input. The write then fails, which must not end this program.
+        // If the command exits without reading its input, writing that input raises SIGPIPE, which would kill Warren.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
         let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(text: input)
         let uncapturedOutput: any OutputProtocol =
@@ -160,7 +161,7 @@ package struct UserCommand: Sendable {
         let text: String
 
         func write(with writer: StandardInputWriter) async {
-            // The write fails if the command has closed its input. The exit status decides then.
+            // Ignore a failed write: the command may have closed its input, and its exit status shows if it failed.
             if !text.isEmpty { _ = try? await writer.write(Array(text.utf8)) }
         }
     }

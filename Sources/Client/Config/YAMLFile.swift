@@ -6,12 +6,12 @@ package struct YAMLFile {
     /// The maximum size of a configuration file, in bytes.
     package static let maxSize = 1 << 20
 
-    /// The path, or another name for errors.
+    /// What error messages call the file, usually its path.
     package let name: String
     /// `nil` for an empty file.
     package let root: Node?
 
-    /// One field of a mapping.
+    /// One key of a YAML mapping with its value. `name` is the key as text.
     package struct Field {
         package var name: String
         package var key: Node

@@ -64,7 +64,7 @@ package actor BearerToken {
         var dueAt = -Double.infinity
         do {
             let token = try await fetch()
-            // A line break in a token would end the HTTP header.
+            // The token is sent in an HTTP header, so it must not contain characters such as a line break.
             let isPrintableASCII = token.utf8.allSatisfy { (0x21...0x7E).contains($0) }
             if !token.isEmpty, isPrintableASCII {
                 result = .success(token)
@@ -80,8 +80,8 @@ package actor BearerToken {
         return result
     }
 
-    /// When a JSON Web Token expires, seconds since 1970 (RFC 7519 §4.1.4); nil for any other token. The broker checks
-    /// the signature.
+    /// When a JSON Web Token expires, in seconds since 1970 (RFC 7519 §4.1.4); nil for any other kind of token. The
+    /// signature is not verified here, because the broker does that.
     private static func expiry(of token: String) -> Double? {
         struct Claims: Decodable { let exp: Double }
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
@@ -96,7 +96,6 @@ package actor BearerToken {
 }
 
 extension BearerToken: Hashable, CustomReflectable {
-    /// Whether both are the same object.
     package static func == (left: BearerToken, right: BearerToken) -> Bool { left === right }
     package nonisolated func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
     /// An empty mirror, so that `dump` does not show the token.

@@ -10,7 +10,7 @@ actor ClientDirectory {
 
     /// How long the list stays valid. A connection's name can be reused by another client at the same address and port.
     private static let lifetime: Duration = .seconds(60)
-    /// The minimum pause between two requests.
+    /// The minimum pause between two requests for the list of connections.
     private static let shortestPause: Duration = .seconds(1)
     /// The pause between requests is also at least the duration of the last request multiplied by this factor.
     private static let pausePerReplyTime = 20

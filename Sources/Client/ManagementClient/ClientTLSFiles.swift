@@ -9,7 +9,7 @@ package struct ClientTLSFiles: Hashable, Sendable {
     /// The private key of the client's certificate (`keyfile`).
     package var key: String?
 
-    /// By default the client trusts the system's authorities and shows no certificate.
+    /// By default the client trusts the system's certificate authorities and presents no certificate of its own.
     package init(authorities: String? = nil, certificate: String? = nil, key: String? = nil) {
         self.authorities = authorities
         self.certificate = certificate

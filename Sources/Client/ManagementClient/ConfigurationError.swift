@@ -1,10 +1,10 @@
 package import WarrenProxy
 
-/// Why an endpoint cannot be made from what was given. No case carries a password.
+/// Why the user's settings for a remote broker cannot be used. No case carries a password.
 package enum ConfigurationError: Error, Hashable, Sendable {
-    /// The text is not an http or https URL with a host; the text itself may hold a password and is not repeated.
+    /// The address is not an http or https URL with a host. The error does not quote it, as it may contain a password.
     case notAnAddress
-    /// The text is not an http or https URL of a Prometheus endpoint, or it holds a user.
+    /// The address of a Prometheus endpoint is not an http or https URL, or it contains a login.
     case notAMetricsAddress
     /// A user is named, but no password was found.
     case passwordMissing(user: String)

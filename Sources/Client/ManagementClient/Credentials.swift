@@ -6,12 +6,9 @@
 
 /// A user name and password, or a token. Printing or dumping them shows neither password nor token.
 package struct Credentials: Hashable, Sendable {
-    /// The environment variable the user's name is taken from.
     package static let userVariable = "WARREN_USER"
-    /// The environment variable the password is taken from.
     package static let passwordVariable = "WARREN_PASSWORD"
 
-    /// The user's name.
     package var user: String
     package var password: String
     /// The token that is sent instead of user and password.

@@ -10,13 +10,12 @@ package import WarrenProxy
 package struct EndpointURL: Hashable, Sendable {
     /// The address without userinfo, query and trailing slash, such as `http://localhost:15672`. Safe to show.
     package let address: String
-    /// Whether the connection is encrypted.
+    /// Whether the scheme is https.
     package let isEncrypted: Bool
     package let host: String
     let port: Int
     /// The path before "/api", percent-encoded, without a slash at its end.
     let path: String
-    /// The user named in the URL.
     package let user: String?
     /// The password in the URL. On a command line it is visible to anyone who can list processes, so callers should
     /// warn about it.
@@ -25,17 +24,18 @@ package struct EndpointURL: Hashable, Sendable {
     /// Whether the URL holds a password, which the caller should warn about.
     package var hasPassword: Bool { password != nil }
 
-    /// The host without brackets, to compare it with others.
+    /// The host in a form that can be compared: in lower case, and without the brackets of an IPv6 address.
     package var hostName: HostName { HostName(host) }
 
     /// Parses an http or https URL. The default port is 15672 for http (RabbitMQ's management port) and 443 for https.
     ///
     /// - Throws: ``ConfigurationError/notAnAddress`` for anything else.
     package init(_ text: String) throws(ConfigurationError) {
-        guard let parts = URLComponents(string: text), let scheme = parts.scheme?.lowercased(),
-            scheme == "http" || scheme == "https", let host = parts.encodedHost, !host.isEmpty,
-            parts.port.map({ (1...65535).contains($0) }) ?? true
-        else { throw .notAnAddress }
+        guard let parts = URLComponents(string: text), let host = parts.encodedHost, !host.isEmpty else {
+            throw .notAnAddress
+        }
+        guard let scheme = parts.scheme?.lowercased(), ["http", "https"].contains(scheme) else { throw .notAnAddress }
+        if let givenPort = parts.port, !(1...65535).contains(givenPort) { throw .notAnAddress }
         isEncrypted = scheme == "https"
         self.host = host
         user = parts.user.flatMap { $0.isEmpty ? nil : $0 }

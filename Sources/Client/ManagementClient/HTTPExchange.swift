@@ -66,8 +66,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         }
     }
 
-    /// Completes `result` with the reply and the time it took. If no reply has arrived, it fails as a closed
-    /// connection.
+    /// Completes `result` with the reply and the time it took, or with `remoteConnectionClosed` if there is no reply.
     private func finish() {
         guard var reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
         reply.time = sentAt?.duration(to: .now) ?? .zero
@@ -80,9 +79,9 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         // The pool gives up waiting for a free connection after the connect timeout. Queue the request again, because
         // its own timeout is longer.
         if clientError == .getConnectionFromPoolTimeout { return send() }
-        // A `connectTimeout` after the full wait may come from the pool, just before this request's own connection
-        // attempt would have failed. One retry then reveals the real error. A `connectTimeout` that comes sooner is the
-        // result of another request's connection attempt, so it is not retried.
+        // The pool also reports `connectTimeout` if it stops waiting while a connection attempt is still running. That
+        // hides the attempt's real error, which one retry reveals. This is the case only if the request has waited for
+        // the whole connect timeout. An earlier `connectTimeout` is the real error of another request's attempt.
         let isPoolTimeout =
             clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
         // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). Only a GET is
@@ -97,7 +96,8 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
             reply?.body = ByteBuffer()
             return finish()
         }
-        result.fail(sentAt != nil ? error : NotSent(cause: error))
+        let wasSent = sentAt != nil
+        result.fail(wasSent ? error : NotSent(cause: error))
     }
 
     /// Whether an error means that the peer has closed the connection.

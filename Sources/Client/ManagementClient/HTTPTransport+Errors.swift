@@ -23,7 +23,8 @@ extension HTTPTransport {
         // RabbitMQ answers 401 instead of 403 if a logged-in user lacks a tag or access to a vhost.
         case 401, 403:
             // If the reason is "User not authorised to access virtual host", the user lacks a permission, not a tag.
-            return .forbidden(request.resource, tagNeeded: reason.hasSuffix("virtual host") ? nil : request.tagNeeded)
+            let lacksVhostAccess = reason.hasSuffix("virtual host")
+            return .forbidden(request.resource, tagNeeded: lacksVhostAccess ? nil : request.tagNeeded)
         case 404: return .notFound(request.resource)
         case 400, 405, 409, 412, 421, 422:
             let what = [request.doing, request.resource].compactMap { $0 }.joined(separator: " ")
@@ -119,7 +120,7 @@ extension HTTPTransport {
         }
     }
 
-    /// The broker's reason, cut to a readable length.
+    /// The `reason` in the JSON body of an error reply, cut to a readable length. Without one, this names the status.
     private func reason(of reply: Reply) -> String {
         let body = Data(reply.body.readableBytesView)
         let reason = (try? JSONDecoder().decode(ErrorBody.self, from: body))?.reason

@@ -49,7 +49,7 @@ final class HTTPTransport: Sendable {
     /// if such a request raced with that close, its result would be unknown.
     private static let idleTimeoutForChanges = TimeAmount.seconds(1)
 
-    /// Creates one decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed while it
+    /// Creates an HTTP decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed as it
     /// set up the decoder's generic class.
     private static let warmUpDecoderOnce: Void = { _ = ByteToMessageHandler(HTTPResponseDecoder()) }()
 
@@ -78,7 +78,7 @@ final class HTTPTransport: Sendable {
         self.limits = limits
         self.credentials = credentials
         var configuration = Self.clientConfiguration(for: url, limits: limits, tls: tls, proxy: proxy)
-        // Each client has a single event loop, so that an exchange needs no lock.
+        // Both clients use a single event loop, so that an `HTTPExchange` needs no lock for its state.
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         configuration.connectionPool.idleTimeout = Self.idleTimeout
         readClient = HTTPClient(eventLoopGroup: loop, configuration: configuration)
@@ -160,9 +160,8 @@ final class HTTPTransport: Sendable {
         let sentToken = try await token.value()
         // Send the token in the `Authorization` header, with the scheme "Bearer" (RFC 6750 §2.1).
         let reply = try await exchange(request, "Bearer " + sentToken)
-        guard reply.status == 401, failure(of: request, reply) == .unauthorized(address),
-            let newToken = try await token.replacing(sentToken)
-        else { return reply }
+        let isTokenRefused = reply.status == 401 && failure(of: request, reply) == .unauthorized(address)
+        guard isTokenRefused, let newToken = try await token.replacing(sentToken) else { return reply }
         return try await exchange(request, "Bearer " + newToken)
     }
 
@@ -202,6 +201,7 @@ final class HTTPTransport: Sendable {
         var headers: HTTPHeaders = ["User-Agent": "warren", "Accept-Encoding": "gzip"]
         if let authorization { headers.add(name: "Authorization", value: authorization) }
         for (name, value) in request.headers {
+            // Replace everything but printable ASCII with spaces, so that a value cannot break the header.
             let printableScalars = value.unicodeScalars.map { (32..<127).contains($0.value) ? $0 : " " }
             headers.add(name: name, value: String(String.UnicodeScalarView(printableScalars)))
         }
@@ -236,7 +236,7 @@ final class HTTPTransport: Sendable {
 }
 
 extension DecodingError {
-    /// What is wrong and where, without the value itself.
+    /// Describes what is wrong in the JSON and at which key path. The offending value is not quoted.
     fileprivate var problemAndPath: String {
         let (problem, context): (String, Context) =
             switch self {

@@ -191,11 +191,11 @@ extension QueuePageRequest {
             query.append("use_regex=\(usesRegex)")
         }
         if !withStatistics { query.append("disable_stats=true&enable_queue_totals=true") }
-        return scope + "?" + query.joined(separator: "&")
+        return unpagedPath + "?" + query.joined(separator: "&")
     }
 
     /// The path of the unpaged list of queues, in the request's vhost or in all vhosts.
-    var scope: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
+    var unpagedPath: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
 
     /// The request with its name filter adapted to non-ASCII letters. RabbitMQ compares bytes and ignores the case of
     /// ASCII letters only (`rabbit_mgmt_util:match_value`), unless the filter is a regular expression that begins with

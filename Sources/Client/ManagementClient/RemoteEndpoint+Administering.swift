@@ -31,7 +31,7 @@ extension RemoteEndpoint {
                 doing: "declaring", body: try HTTPTransport.encode(DeclareExchangeBody(settings))))
     }
 
-    /// - Throws: `refused` if `ifUnused` finds bindings.
+    /// - Throws: `refused` if `ifUnused` is true and the exchange has bindings.
     package func deleteExchange(vhost: String, name: String, ifUnused: Bool) async throws(EndpointError) {
         let id = ObjectID(vhost: vhost, name: name)
         try await send(
@@ -40,7 +40,7 @@ extension RemoteEndpoint {
                 resource: Self.title("exchange", id), doing: "deleting"))
     }
 
-    /// - Throws: `notFound` if one of the two ends does not exist.
+    /// - Throws: `notFound` if the binding's source or destination does not exist.
     package func bind(_ binding: BindingInfo) async throws(EndpointError) {
         let body = try HTTPTransport.encode(BindBody(routingKey: binding.routingKey, arguments: binding.arguments))
         do throws(EndpointError) {
@@ -97,9 +97,8 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Reads messages from the head of a queue. RabbitMQ returns at most 50,000 at once. A reply over the size limit is
-    /// ``EndpointError/malformed(_:)``.
-    /// - Throws: `notFound` if the queue does not exist.
+    /// Reads messages from the head of a queue. RabbitMQ returns at most 50,000 at once.
+    /// - Throws: `notFound` if the queue does not exist, `malformed` if the reply exceeds the size limit.
     package func getMessages(
         vhost: String, queue: String, count: Int, mode: AckMode, truncate: Int?
     ) async throws(EndpointError) -> [FetchedMessage] {

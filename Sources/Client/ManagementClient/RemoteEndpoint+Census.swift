@@ -14,8 +14,8 @@ extension RemoteEndpoint: QueueCounting {
         var downNodes: [String] = []
         /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
-        /// The queues of a vhost that are on nodes without metrics. `answeringNodes` lists the other nodes, whose
-        /// metrics could be read at the time.
+        /// The counts from the management API for queues whose nodes provide no Prometheus metrics. They are reused
+        /// only for the same `vhost`, and while the same nodes provide metrics (`answeringNodes`).
         var queuesOnNodesWithoutMetrics:
             (entries: [QueueCounts.Entry], vhost: String?, answeringNodes: [String], at: ContinuousClock.Instant)?
     }
@@ -30,15 +30,14 @@ extension RemoteEndpoint: QueueCounting {
         let capabilities = try await capabilities()
         switch try await scrape(vhost: vhost, capabilities) {
         case .success(var census):
-            // Report each node that is known to be down as missing for that reason, in place of any error from its
-            // metrics.
+            // If a node is known to be down, give that as the reason why its counts are missing.
             for node in recent.withLock({ $0.downNodes }) where !census.answeringNodes.contains(node) {
                 census.missing.removeAll { $0.node == node }
                 census.missing.append(.init(node: node, reason: "it is down"))
             }
             if census.missing.isEmpty { return census }
-            return capabilities.product == .rabbitMQ
-                ? try await addingQueuesOfMissingNodes(to: census, vhost: vhost) : nil
+            guard capabilities.product == .rabbitMQ else { return nil }
+            return try await addingQueuesOfMissingNodes(to: census, vhost: vhost)
         case .failure(let failure):
             guard capabilities.product == .rabbitMQ else { return nil }
             return try await censusFromManagementAPI(vhost: vhost, because: failure.reason)
@@ -56,7 +55,7 @@ extension RemoteEndpoint: QueueCounting {
             return QueueCounts(
                 entries: entries, source: .management(reason: reason), replyTime: .now - began)
         } catch .server(status: 500, _) {
-            // The broker's statistics are failing. Pages of queues can be read without them.
+            // The broker's statistics are failing. The caller can still read the queues page by page, without them.
             return nil
         }
     }
@@ -64,7 +63,8 @@ extension RemoteEndpoint: QueueCounting {
     private func listCounts(vhost: String?) async throws(EndpointError) -> [QueueCounts.Entry] {
         let columns = "vhost,name,type,node,messages,messages_ready,messages_unacknowledged,consumers"
         let entries = try await getList(
-            QueuePageRequest(vhost: vhost).scope + "?columns=" + columns, Self.scope(vhost) ?? "the list of queues",
+            QueuePageRequest(vhost: vhost).unpagedPath + "?columns=" + columns,
+            Self.title(ofVhost: vhost) ?? "the list of queues",
             tag: "management", convert: { (row: CountedRow) in row.entry }
         ).items
         return Array(entries.prefix(QueueCounts.maxSize))
@@ -119,8 +119,8 @@ extension RemoteEndpoint: QueueCounting {
             if let cachedVhosts, .now - cachedVhosts.at < Self.vhostsLifetime { cachedVhosts.list } else {
                 try await vhosts()
             }
-        // A user with the `monitoring` tag sees all vhosts. If there is more than one page of them, `vhosts()` cannot
-        // tell which ones the user has no permission for.
+        // The metrics cover all vhosts, so those in which the user has no permission must be filtered out. A user with
+        // the `monitoring` tag sees such vhosts too, and `vhosts()` can identify them only if all fit on one page.
         if allVhosts.count > EndpointCapabilities.largestPage, let user = capabilities.user, user.has(.monitoring),
             !user.has(.administrator)
         {
@@ -134,13 +134,14 @@ extension RemoteEndpoint: QueueCounting {
         return await scrape(permittedVhosts, only: vhost, overview, on: capabilities.product)
     }
 
-    /// Reads the metrics of all nodes, or those on LavinMQ's management port, for the queues in `permittedVhosts`.
+    /// Reads the counts of the queues in `permittedVhosts` from the Prometheus metrics of all nodes.
     private func scrape(
         _ permittedVhosts: Set<ExactName>, only vhost: String?, _ overview: Overview,
         on product: EndpointCapabilities.Product
     ) async -> Result<QueueCounts, MetricsScraper.Failure> {
         do throws(MetricsScraper.Failure) {
-            guard product == .lavinMQ, scraper.addresses.named.isEmpty else {
+            let usesManagementPort = product == .lavinMQ && scraper.addresses.named.isEmpty
+            guard usesManagementPort else {
                 return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
             }
             // LavinMQ does not list its metrics port, and serves the same metrics on the management port.
@@ -171,7 +172,9 @@ private struct CountedRow: Decodable {
     init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
         func text(_ key: CodingKeys) -> String? { try? fields.decodeIfPresent(String.self, forKey: key) }
-        func count(_ key: CodingKeys) -> Int? { QueueCounts.count(try? fields.decodeIfPresent(Int.self, forKey: key)) }
+        func count(_ key: CodingKeys) -> Int? {
+            QueueCounts.validCount(try? fields.decodeIfPresent(Int.self, forKey: key))
+        }
         entry = QueueCounts.Entry(
             QueueID(
                 vhost: try fields.decode(String.self, forKey: .vhost),

@@ -103,12 +103,14 @@ extension RemoteEndpoint: Configuring {
         for id in ids {
             switch id.kind {
             // Reset the metadata instead of sending DELETE, which would delete the vhost itself.
-            case .vhost: try await set([.vhost(VhostMetadata(name: try await metadata(of: id.vhost).name))])
+            case .vhost:
+                let currentMetadata = try await metadata(of: id.vhost)
+                try await set([.vhost(VhostMetadata(name: currentMetadata.name))])
             case .tracing:
                 let body = VhostBody(try await metadata(of: id.vhost), tracing: false)
                 try await change(.PUT, id.path, id.description, body: body)
-            // The default exchange's name is empty, and a path that ends in an empty name would clear all topic
-            // permissions of the user.
+            // Here `detail` is the exchange. The default exchange's name is empty, and a path that ends in an empty
+            // name would clear all topic permissions of the user.
             case .topicPermission where id.detail == "":
                 throw .notBegun(
                     "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
@@ -193,8 +195,8 @@ extension RemoteEndpoint: Configuring {
         }
     }
 
-    /// Hides the passwords in the URIs of an error text. A long text was truncated, possibly before the `@` by which a
-    /// password is recognised, so everything after its last `://` is dropped.
+    /// Hides the passwords in the URIs of an error text. A password is recognised by the `@` that follows it. A text of
+    /// the maximum length may have been cut off before that `@`, so everything after its last `://` is dropped.
     private static func withoutPasswords(_ reason: String) -> String {
         guard reason.count >= RemoteLimits.maxReasonLength, let lastSeparator = reason.ranges(of: "://").last else {
             return reason.hidingPasswords

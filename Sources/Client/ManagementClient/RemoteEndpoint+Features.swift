@@ -1,7 +1,6 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// RabbitMQ lists and enables feature flags.
 extension RemoteEndpoint: FeatureInspecting {
     package func featureFlags() async throws(EndpointError) -> [FeatureFlag] {
         try await get("/api/feature-flags", "the list of feature flags", tag: "management")

@@ -1,7 +1,8 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// Shovels and federation links. The lists are requested for all vhosts, so that 404 can only mean a missing plugin.
+/// Shovels and federation links. Their lists are never requested for a single vhost, so that a 404 always means a
+/// missing plugin and never a missing vhost.
 extension RemoteEndpoint: Forwarding {
     /// Lists the shovels. A user without the tag "policymaker" gets their status, but not their definitions.
     /// - Throws: `forbidden` without the tag monitoring (on LavinMQ, policymaker), `refused` if the plugin is missing.

@@ -27,8 +27,8 @@ extension RemoteEndpoint: HistoryKeeping {
             return try await read(span: 65, step: 5)
         }
         // By default RabbitMQ keeps a sample every 5 s for ten minutes, and one a minute for an hour
-        // (https://www.rabbitmq.com/docs/management#sample-retention). If a request spans 605 s, RabbitMQ 4.3
-        // answers with the one-minute samples, so that each minute looks like one burst.
+        // (https://www.rabbitmq.com/docs/management#sample-retention). Even for a span of 605 s, RabbitMQ 4.3 uses
+        // only the one-minute samples. So request the last ten minutes separately, and join the two results.
         let recentSamples = try await read(span: 600, step: 5)
         let hourSamples = try await read(span: 3_600, step: 60)
         let oldestRecentAge = recentSamples.first?.age ?? .zero
@@ -56,8 +56,10 @@ extension KeptSample {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
             let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
             // LavinMQ's log has a fixed interval, so it can be used only if that is the requested step.
-            for (stepsAgo, value) in zip(figuresByAge.indices, (log?.items ?? []).reversed()) where step == logStep {
-                figuresByAge[stepsAgo][figure] = value.figure
+            if let log, step == logStep {
+                for (stepsAgo, value) in zip(figuresByAge.indices, log.items.reversed()) {
+                    figuresByAge[stepsAgo][figure] = value.chartValue
+                }
             }
             let samples = timedSamples(in: details)
             if !samples.isEmpty { reportedSeries.append((figure, samples)) }
@@ -83,8 +85,8 @@ extension KeptSample {
 
     /// Stores each timed sample under its age, which is counted in steps.
     private static func storeByAge(_ timedSeries: [TimedSeries], in figuresByAge: inout [[Figure: Double]], step: Int) {
-        // A queue's gauges may have one more sample than its counters, with a timestamp in the future. So take the
-        // earliest of the newest timestamps as now.
+        // Each series begins with its newest sample, but for a queue's gauges that one may be dated in the future. So
+        // "now" is the time of the newest sample in the series that ends earliest.
         let now = timedSeries.compactMap { $0.samples.first?.time }.min() ?? 0
         for (figure, samples) in timedSeries {
             for (time, value) in samples {
@@ -97,7 +99,7 @@ extension KeptSample {
     /// The `samples` in one of RabbitMQ's `…_details` objects, with their times in seconds.
     private static func timedSamples(in details: JSONValue?) -> [(time: Double, value: Double)] {
         (details?["samples"]?.items ?? []).compactMap { sample -> (time: Double, value: Double)? in
-            guard let milliseconds = sample["timestamp"]?.figure, let value = sample["sample"]?.figure else {
+            guard let milliseconds = sample["timestamp"]?.chartValue, let value = sample["sample"]?.chartValue else {
                 return nil
             }
             return (milliseconds / 1000, value)
@@ -126,7 +128,7 @@ extension JSONValue {
     fileprivate var items: [JSONValue] { if case .array(let items) = self { items } else { [] } }
 
     /// The value as a number; nil if it is not a number, is negative, or is too large for a chart.
-    fileprivate var figure: Double? {
+    fileprivate var chartValue: Double? {
         let number = if case .number(let number) = self { number } else { integerValue.map(Double.init) }
         return number.flatMap { (0...1e18).contains($0) ? $0 : nil }
     }

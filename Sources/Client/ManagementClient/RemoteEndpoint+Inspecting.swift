@@ -6,8 +6,8 @@ extension RemoteEndpoint {
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
         var page: Page<ExchangeInfo> = try await list(
             "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
-        // LavinMQ 2.9 lists the default exchange under the name that URLs use for it. No broker lets a client declare
-        // that name.
+        // LavinMQ 2.9 lists the default exchange as `amq.default`, so restore its empty name. This cannot affect
+        // another exchange, because no broker lets a client declare that name.
         for index in page.items.indices where page.items[index].name == "amq.default" { page.items[index].name = "" }
         return page
     }
@@ -42,7 +42,7 @@ extension RemoteEndpoint {
     package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
         var page: Page<ChannelInfo> = try await list(
             "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
-        let correctedChannels = page.items.map(countingReturnsAsDrops)
+        let correctedChannels = page.items.map(correctingLavinMQReturns(in:))
         // The broker reports only the connection of a channel, so look up the name of its client.
         page.items = await addingClientNames(to: correctedChannels)
         return page
@@ -52,7 +52,7 @@ extension RemoteEndpoint {
     package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
         let path = "/api/channels/\(name.percentEncoded)"
         let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
-        let correctedChannel = countingReturnsAsDrops(channel)
+        let correctedChannel = correctingLavinMQReturns(in: channel)
         return await addingClientNames(to: [correctedChannel])[0]
     }
 
@@ -65,7 +65,8 @@ extension RemoteEndpoint {
         return await addingClientNames(to: try await correctingActiveConsumers(consumers))
     }
 
-    /// The maximum number of queues that are requested to find their single active consumer.
+    /// If the list of consumers shows several single active consumers for a queue, that queue is read to find the right
+    /// one. This is the maximum number of such extra requests.
     private static let maxDisputedQueues = 20
 
     /// Corrects the list so that no queue has two single active consumers. After such a consumer was replaced, RabbitMQ
@@ -112,8 +113,8 @@ extension RemoteEndpoint {
         let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
         let defaultExchanges: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
         // If the list has more than one page, a missing exchange proves nothing, so no vhost counts as closed.
-        return defaultExchanges.isWhole
-            ? Set(names.map(\.exact)).subtracting(defaultExchanges.items.map(\.vhost.exact)) : []
+        guard defaultExchanges.isWhole else { return [] }
+        return Set(names.map(\.exact)).subtracting(defaultExchanges.items.map(\.vhost.exact))
     }
 
     /// The requested page of a list, or the first page if the list has shrunk and that page no longer exists.
@@ -146,7 +147,7 @@ extension RemoteEndpoint {
                 : "/api/vhosts/\(vhost.percentEncoded)\(path.dropFirst("/api".count))"
         }
         let list: RemoteList<Item> = try await getList(
-            scopedPath + request.query, Self.scope(request.vhost) ?? what, tag: tag)
+            scopedPath + request.query, Self.title(ofVhost: request.vhost) ?? what, tag: tag)
         switch list {
         case .page(let page): return page
         case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)

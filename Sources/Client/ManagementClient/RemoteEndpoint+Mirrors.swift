@@ -1,7 +1,7 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// Mirrors of classic queues: RabbitMQ 3, and Warren.
+/// Synchronises mirrored classic queues, which only RabbitMQ 3 and Warren have.
 extension RemoteEndpoint: MirrorSynchronising {
     /// Begins to copy the queue's messages to the mirrors that lack them.
     package func synchroniseMirrors(vhost: String, queue: String) async throws(EndpointError) {

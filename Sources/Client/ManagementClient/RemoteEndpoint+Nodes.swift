@@ -76,7 +76,7 @@ extension RemoteEndpoint: NodeAsking {
         return try HTTPTransport.decode(try await link.perform(request), what: resource)
     }
 
-    /// The Raft term of each quorum queue on a node. The reply has 5 kB for each queue.
+    /// The Raft term of each quorum queue on a node, from its Prometheus metrics. These take 5 kB for each queue.
     package func terms(on node: String) async -> [QueueID: Int]? {
         await readings(.raft, on: [node]).first?.terms
     }
@@ -149,8 +149,8 @@ final class NodeLinks: Sendable {
         return neighbourLinks.withLock { $0[neighbour] }
     }
 
-    /// Adds the nodes of an overview. Nodes are never removed, because one that is down has no listeners in the
-    /// overview.
+    /// Creates heartbeat connections to the other nodes that have a listener in the overview. A node that is down has
+    /// no listener there but must still be checked, so connections are never removed.
     func addNeighbours(from overview: Overview) {
         let url = ownLink.url
         let scheme = url.isEncrypted ? "https" : "http"
@@ -167,9 +167,10 @@ final class NodeLinks: Sendable {
     private func addNeighbour(at listener: Listener, scheme: String) {
         let url = ownLink.url
         guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
-            let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
-            heartbeatTransport(to: node)?.url != address
+            let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)")
         else { return }
+        let isAlreadyLinked = heartbeatTransport(to: node)?.url == address
+        if isAlreadyLinked { return }
         // The broker supplies the host, so skip one that would add a login to the URL or change its path.
         guard address.user == nil, address.path == url.path else { return }
         do {

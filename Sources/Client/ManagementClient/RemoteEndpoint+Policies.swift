@@ -1,12 +1,11 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// The policies of the vhosts.
 extension RemoteEndpoint {
     /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag policymaker.
     package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        let resource = Self.scope(vhost) ?? "the list of policies"
+        let resource = Self.title(ofVhost: vhost) ?? "the list of policies"
         let policies: [PolicyInfo] = try await get("/api/policies\(scope)", resource, tag: "policymaker")
         return policies.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) }
     }
@@ -33,7 +32,8 @@ extension RemoteEndpoint {
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         return try await get(
-            "/api/queues\(scope)?disable_stats=true", Self.scope(vhost) ?? "the list of queues", tag: "management")
+            "/api/queues\(scope)?disable_stats=true", Self.title(ofVhost: vhost) ?? "the list of queues",
+            tag: "management")
     }
 
     /// The queues that hold messages. Only their names, message counts and sizes are filled in.
@@ -41,7 +41,7 @@ extension RemoteEndpoint {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let queues: [QueueInfo] = try await get(
             "/api/queues\(scope)?columns=vhost,name,messages,message_bytes,message_bytes_persistent",
-            Self.scope(vhost) ?? "the list of queues", tag: "management")
+            Self.title(ofVhost: vhost) ?? "the list of queues", tag: "management")
         return queues.filter { ($0.messages ?? 0) > 0 }
     }
 

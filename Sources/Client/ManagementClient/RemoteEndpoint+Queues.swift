@@ -1,7 +1,7 @@
 import Synchronization
 package import WarrenManagementModel
 
-/// The list of queues: the one list that the broker itself sorts.
+/// Lists of queues. Unlike the other lists, these are sorted by the broker.
 extension RemoteEndpoint {
     /// One page of the queues, sorted and filtered by the broker. If the page does not exist any more, because queues
     /// were deleted meanwhile, this returns the first page.
@@ -56,7 +56,7 @@ extension RemoteEndpoint {
         if capabilities.product == .warren, request.usesRegex {
             // Warren's API matches regular expressions against bytes, not characters, so fetch the whole list and
             // filter it here.
-            return try request.page(of: try await get(request.scope, Self.listTitle(request), tag: "management"))
+            return try request.page(of: try await get(request.unpagedPath, Self.listTitle(request), tag: "management"))
         }
         guard let sort = request.sort else { return try await existingPage(request) }
         if let failedAt = failedSorts.withLock({ $0[sort] }), .now - failedAt < Self.sortRetry {
@@ -71,15 +71,15 @@ extension RemoteEndpoint {
         }
     }
 
-    /// How long to wait before a failed sort is tried again. The wait is needed because the broker logs a crash report
-    /// at each failure.
+    /// After the broker has failed to sort the queues by a field, it is not asked to do so again for this long, because
+    /// it logs a crash report at each failure.
     private static let sortRetry: Duration = .seconds(60)
 
     /// The start of RabbitMQ's error text for a page number beyond the last page (`page_out_of_range`).
     static let pageOutOfRange = "Page out of range"
 
     private static func listTitle(_ request: QueuePageRequest) -> String {
-        scope(request.vhost) ?? "the list of queues"
+        title(ofVhost: request.vhost) ?? "the list of queues"
     }
 
     private func unsortedPage(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {

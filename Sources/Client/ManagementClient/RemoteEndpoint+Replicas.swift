@@ -1,7 +1,7 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// Replicas of quorum queues: RabbitMQ since 3.13, and Warren.
+/// Lists and changes the members of quorum queues. RabbitMQ 3.13 and later support these requests, and so does Warren.
 extension RemoteEndpoint: ReplicaInspecting {
     private struct ReplicaBody: Encodable {
         let node: String
@@ -13,17 +13,15 @@ extension RemoteEndpoint: ReplicaInspecting {
         try await get(Self.path(vhost, queue) + "/status", Self.title(vhost, queue), tag: "monitoring")
     }
 
-    /// Adds a member on a node.
     package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await change(.POST, vhost, queue, "/replicas/add", node)
     }
 
-    /// Removes the member on a node.
     package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await change(.DELETE, vhost, queue, "/replicas/delete", node)
     }
 
-    /// Moves the leader to the member on a node. RabbitMQ's HTTP API has no such request.
+    /// Makes the member on `node` the leader of a quorum queue. Only Warren supports this request.
     package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
         try await change(.PUT, vhost, queue, "/leader", node)
     }

@@ -5,10 +5,11 @@ extension RemoteEndpoint: StreamInspecting {
     /// plugin `rabbitmq_stream_management`.
     package func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        let queues = try await queuesIncludingStreams(scope, Self.scope(vhost) ?? "the list of streams")
+        let queues = try await queuesIncludingStreams(scope, Self.title(ofVhost: vhost) ?? "the list of streams")
         var streams = Array(queues.filter { $0.queue.type == .stream }.prefix(EndpointCapabilities.largestPage))
-        guard !streams.isEmpty,
-            let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
+        if streams.isEmpty { return streams }
+        // Both lists are nil if the broker lacks the plugin.
+        guard let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
             let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)
         else { return streams }
         for index in streams.indices {

@@ -72,11 +72,13 @@ extension RemoteEndpoint: Surveying {
     /// Reads a node's recent samples (`GET /api/nodes/NAME` with `node_stats_age`).
     package func past(ofNode name: String) async throws(EndpointError) -> KeptCounters {
         let path = "/api/nodes/\(name.percentEncoded)" + Self.samplesQuery("node_stats")
-        return (try await get(path, "node '\(name)'", tag: "monitoring") as Samples).counters
+        let samples: Samples = try await get(path, "node '\(name)'", tag: "monitoring")
+        return samples.counters
     }
 
     private func past(_ path: String, _ resource: String, tag: String) async throws(EndpointError) -> KeptCounters {
-        (try await get(path + Self.samplesQuery("msg_rates"), resource, tag: tag) as Samples).counters
+        let samples: Samples = try await get(path + Self.samplesQuery("msg_rates"), resource, tag: tag)
+        return samples.counters
     }
 
     /// Lists the connections of one user (`GET /api/connections/username/NAME`).
@@ -186,9 +188,10 @@ private struct Samples: Decodable {
     /// sample than its counters, and that sample's timestamp is in the future.
     private static func currentTimestamp(in samplesByName: [String: [Details.Sample]], hasCounters: Bool) -> Int? {
         let newestTimestamps = samplesByName.values.compactMap(\.first?.timestamp)
-        if Set(newestTimestamps).count > 1 { return newestTimestamps.min() }
+        let doSeriesEndAtDifferentTimes = Set(newestTimestamps).count > 1
+        if doSeriesEndAtDifferentTimes { return newestTimestamps.min() }
         guard let newest = newestTimestamps.first else { return nil }
-        // Without counters there are only gauges, so exclude their newest sample.
+        // Without counters, `newest` is the gauges' future sample, so return the moment just before it.
         return hasCounters ? newest : newest &- 1
     }
 }

@@ -1,7 +1,7 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// Requests that only another Warren answers: faults, and the timeline of its cluster.
+/// Requests that only a Warren broker supports: injecting faults, and reading the timeline of its cluster.
 extension RemoteEndpoint: FaultInjecting, TimelineRecording {
     private static let faultsPath = "/api/warren/faults"
     private static let timelinePath = "/api/warren/timeline"
@@ -55,7 +55,8 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
         guard capabilities.product == .warren else { return capabilities }
         var capabilities = capabilities
         // Earlier versions of Warren do not know the path. After any other error, policies may exist.
-        capabilities.hasPolicies = if case .notFound? = try await refusal(of: "/api/policies") { false } else { true }
+        let policiesError = try await refusal(of: "/api/policies")
+        capabilities.hasPolicies = if case .notFound? = policiesError { false } else { true }
         capabilities.injectsFaults = try await refusal(of: Self.faultsPath) == nil
         capabilities.recordsTimeline = try await refusal(of: Self.timelinePath + "?seconds=1") == nil
         return capabilities

@@ -15,20 +15,21 @@ extension RemoteEndpoint {
     /// crash report for each failure.
     private static let statisticsRetry: Duration = .seconds(20)
 
-    /// How long statistics count as failing if they are not requested again. This exceeds the longest polling interval.
+    /// How long a failed request for statistics is remembered. This exceeds the longest polling interval, so that the
+    /// failure is not forgotten between two refreshes.
     private static let failureLifetime: Duration = .seconds(90)
 
-    /// The answers that RabbitMQ can also give without its statistics database.
+    /// The kinds of request that can be repeated without statistics if RabbitMQ's statistics database fails.
     enum Statistics { case overview, nodes, queues }
 
     /// Whether the last request for these statistics failed, and did so within ``failureLifetime``.
-    func areFailing(_ statistics: Statistics) -> Bool {
+    func didStatisticsFail(for statistics: Statistics) -> Bool {
         guard let failedAt = failedStatistics.withLock({ $0[statistics] }) else { return false }
         return .now - failedAt < Self.failureLifetime
     }
 
     /// Whether queues must be read without statistics, although those are switched on.
-    var areStatisticsFailing: Bool { areFailing(.overview) || areFailing(.queues) }
+    var areStatisticsFailing: Bool { didStatisticsFail(for: .overview) || didStatisticsFail(for: .queues) }
 
     static func query(withStatistics: Bool) -> String { withStatistics ? "" : "?disable_stats=true" }
 
@@ -124,6 +125,7 @@ extension RemoteEndpoint {
     private func alarms() async throws(EndpointError) -> [AlarmCheck.Alarm]? {
         var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "management")
+        // The health check answers 503 if there is an alarm, and lists the alarms in the body.
         request.answeringStatus = 503
         do throws(EndpointError) {
             let check: AlarmCheck = try HTTPTransport.decode(try await perform(request), what: request.resource)

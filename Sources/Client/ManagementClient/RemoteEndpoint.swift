@@ -78,7 +78,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = cachedCapabilities.withLock({ $0 }) { return capabilities }
-        var capabilities = try await probe(EndpointCapabilities(remote: try await overviewOfVerifiedBroker()))
+        let knownFromOverview = EndpointCapabilities(remote: try await overviewOfVerifiedBroker())
+        var capabilities = try await probe(knownFromOverview)
         capabilities.user = try await user()
         cachedCapabilities.withLock { $0 = capabilities }
         return capabilities
@@ -124,14 +125,13 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
         recent.withLock { $0.overview = overview }
         // While the statistics of queues are failing, callers should behave as if statistics were switched off.
-        if areFailing(.queues) { overview.statisticsDisabled = true }
+        if didStatisticsFail(for: .queues) { overview.statisticsDisabled = true }
         links.addNeighbours(from: overview)
         countReturnsAsDrops(in: &overview.messageStats)
         return overview
     }
 
-    /// The overview of the first of several endpoints that answers, such as the nodes of a cluster, and the index of
-    /// that endpoint.
+    /// Tries the endpoints in order, and returns the index and the overview of the first one that answers.
     package static func firstOverview(
         of endpoints: [RemoteEndpoint]
     ) async throws(EndpointError) -> (index: Int, overview: Overview) {
@@ -159,7 +159,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
                 "/api/nodes" + Self.query(withStatistics: withStatistics), "the list of nodes", tag: "monitoring")
         }
         // A reply without statistics lacks the alarms, so they take another request.
-        if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
+        if areStatisticsOff || didStatisticsFail(for: .nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         discardCapabilitiesIfVersionsChanged(on: nodes)
         return nodes.sorted { $0.name < $1.name }
@@ -196,7 +196,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
                 body: try HTTPTransport.encode(DeclareQueueBody(settings))))
     }
 
-    /// - Throws: `refused` if `ifEmpty` finds messages or `ifUnused` finds consumers.
+    /// - Throws: `refused` if the queue has messages despite `ifEmpty`, or consumers despite `ifUnused`.
     package func deleteQueue(
         vhost: String, name: String, ifEmpty: Bool, ifUnused: Bool
     ) async throws(EndpointError) {
@@ -222,7 +222,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// How errors name a list that is limited to one vhost, such as "vhost 'a'"; nil for all vhosts. Such a request
     /// usually fails because the vhost does not exist or the user has no permission in it.
-    static func scope(_ vhost: String?) -> String? { vhost.map { "vhost '\($0)'" } }
+    static func title(ofVhost vhost: String?) -> String? { vhost.map { "vhost '\($0)'" } }
 
     /// Sends a GET request and decodes its JSON reply. `resource` (such as "the overview") and `tag` (the user tag that
     /// the request requires) are used only in error messages.
@@ -289,8 +289,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
             _ = try HTTPTransport.decode(try await transport.perform(request), what: request.resource) as EndpointUser
         } catch {
             switch error {
-            // The path was not recognised. Statuses from 502 up mean that the broker is unavailable, which proves
-            // nothing.
+            // The path was not recognised, so `%2F` was not decoded. Statuses from 502 up are excluded, because they
+            // mean only that the broker is unavailable.
             case .notFound, .refused, .forbidden, .malformed, .server(..<502, _): isDecoded = false
             // Either the login or this path is refused. The caller's own request will show which.
             case .unauthorized: return false
@@ -312,8 +312,9 @@ extension HTTPTransport.Request {
         // The broker changes these objects through AMQP methods, which cannot name a queue or exchange with a line
         // break.
         guard method != .GET, ["queues", "exchanges", "bindings"].contains(kind) else { return nil }
-        return names.lazy.compactMap {
-            String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r").amqpProblem
-        }.first
+        let namesWithLineBreaksDecoded = names.map {
+            String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r")
+        }
+        return namesWithLineBreaksDecoded.compactMap(\.amqpProblem).first
     }
 }

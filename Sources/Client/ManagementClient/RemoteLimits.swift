@@ -2,8 +2,7 @@
 package struct RemoteLimits: Hashable, Sendable {
     /// Time to open the connection, TLS included.
     package var connectTimeout: Duration
-    /// Time for one whole request, from the first byte sent to the last received, waiting for a free connection
-    /// included.
+    /// The time limit for a request until its reply is complete, including any wait for a free connection.
     package var requestTimeout: Duration
     /// The size limit for a reply, in bytes. RabbitMQ's list of 10,000 queues has 14 MB.
     package var maxReplySize: Int
@@ -19,7 +18,7 @@ package struct RemoteLimits: Hashable, Sendable {
     static let changesInFlight = 2
     /// How many bytes of an error's body are read.
     static let maxErrorBodySize = 64 << 10
-    /// How many characters of a broker's reason are shown.
+    /// How many characters of the `reason` in a broker's error reply are shown.
     static let maxReasonLength = 300
 
     /// Creates limits. The default timeouts are short enough for a user who is waiting for the reply.

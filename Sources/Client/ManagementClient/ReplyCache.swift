@@ -15,8 +15,8 @@ final class ReplyCache: Sendable {
 
     /// How long a reply is kept by default.
     static let lifetime = Duration.seconds(70)
-    /// The lifetime for lists of all queues, which are rarely polled. A long lifetime takes little memory, as the
-    /// caller keeps their items anyway.
+    /// How long a list of all queues is kept. Such lists are polled rarely, so they would otherwise expire between two
+    /// requests. Keeping them takes little memory, because the caller holds the same items anyway.
     static let longLifetime = Duration.seconds(900)
 
     private let entries = Mutex<[String: Entry]>([:])

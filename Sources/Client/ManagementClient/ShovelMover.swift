@@ -64,7 +64,7 @@ extension RemoteEndpoint {
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let readyAtStart = try await readyCount(of: order.from)
-        // The shovel's message limit is capped at the ready count, so there is nothing to move.
+        // A requested count is capped at the number of ready messages, so an empty queue needs no shovel.
         if readyAtStart == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
         let path = Self.path("parameters/shovel", id)
@@ -113,6 +113,7 @@ extension RemoteEndpoint {
             report(tally)
             if clock.now - movedAt > patience {
                 try await deleteShovel(at: path)
+                // The messages that the shovel had in flight may now be in both queues.
                 tally.unsure = MoveOrder.window
                 tally.problem = "the queue has not shrunk for a minute; the broker's log may say why"
                 return
@@ -122,8 +123,8 @@ extension RemoteEndpoint {
         tally.moved = min(order.count, readyAtStart)
     }
 
-    /// The number of ready messages in a queue. It is read from the queue list without statistics, because only a reply
-    /// without statistics is exact for a classic queue, and RabbitMQ 3.10 has such replies only for lists.
+    /// The number of ready messages in a queue. For a classic queue, that number is exact only in a reply without
+    /// statistics. RabbitMQ 3.10 gives such replies only for lists, so the queue is looked up in the list of queues.
     private func readyCount(of id: QueueID) async throws(EndpointError) -> Int {
         let queue = try await listedQueue(id, withStatistics: false)
         // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.

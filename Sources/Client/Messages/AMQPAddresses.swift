@@ -70,8 +70,8 @@ package struct AMQPAddresses: Sendable {
         return listeners
     }
 
-    /// Gives the addresses that have no user the token login of the management API at `index`. They are returned
-    /// unchanged if that API uses a password.
+    /// If the management API at `index` logs in with a token, fills that login into each address that names no user.
+    /// Otherwise the addresses are returned unchanged.
     private func withToken(_ addresses: [AMQPURI], at index: Int) async throws(EndpointError) -> [AMQPURI] {
         guard let token = managementAPIs[index].credentials.token else { return addresses }
         // RabbitMQ takes the token as the password and ignores the user name (https://www.rabbitmq.com/docs/oauth2).

@@ -21,7 +21,7 @@ final class BatchWriter: Sendable {
         file.withLock { $0 = .success(writer) }
     }
 
-    /// The size of the bodies that wait for the next batch.
+    /// The total body size of the messages that were added since the last flush.
     var waitingBytes: Int { batch.withLock { $0.bytes } }
 
     func add(_ message: SavedMessage) {
@@ -44,7 +44,8 @@ final class BatchWriter: Sendable {
         file.withLock { file in
             do throws(MessageFileError) {
                 guard !messages.isEmpty else { return file?.failure }
-                let writer = try (file ?? Result(catching: open)).get()
+                let openedFile = file ?? Result(catching: open)
+                let writer = try openedFile.get()
                 file = .success(writer)
                 try writer.append(messages)
                 return nil

@@ -35,8 +35,8 @@ struct BrokerProof {
     private var overview: Overview?
     private var mayDeclare = false
 
-    /// Prepares the proof by reading the broker's overview and nodes. With `onlyReads`, the proof declares no queue. It
-    /// waits instead for the management API to list the connection, which may take several seconds.
+    /// Reads the broker's overview and nodes, which the proof needs. A proof normally declares a temporary queue. With
+    /// `onlyReads`, it waits instead for the management API to list the connection, which may take several seconds.
     init(_ origin: MessageMover.Origin, at endpoint: any Inspecting, onlyReads: Bool) async {
         self.origin = origin
         self.endpoint = endpoint
@@ -46,7 +46,8 @@ struct BrokerProof {
         // Declare a queue only if most nodes are running, because the declaration would otherwise hang for a minute. If
         // the user may not list the nodes, assume that they are running.
         let nodes = (try? await endpoint.nodes()) ?? []
-        let hasMajority = nodes.count { $0.running == false } * 2 < nodes.count
+        let downCount = nodes.count { $0.running == false }
+        let hasMajority = downCount * 2 < nodes.count
         mayDeclare = nodes.isEmpty || hasMajority
     }
 
@@ -147,10 +148,12 @@ extension Overview {
     /// the `@`, followed by its machine's host name.
     func mayBeCluster(_ announcedName: String) -> Bool {
         guard let clusterName, clusterName != announcedName else { return true }
+        // Splits "rabbit@mq1.example" into "rabbit" and "mq1".
         func parts(_ name: String) -> (node: Substring, machine: Substring)? {
             name.firstIndex(of: "@").map { (name[..<$0], name[$0...].dropFirst().prefix { $0 != "." }) }
         }
-        // The names differ. That is possible within one cluster only if its name is the answering node's default one.
+        // The names differ. Within one cluster, that happens only if it was never given a name. The overview's cluster
+        // name then has the same part before the `@` as the name of the node that sent the overview.
         guard let ownParts = node.flatMap(parts), parts(clusterName)?.node == ownParts.node,
             let announcedParts = parts(announcedName)
         else { return false }
@@ -167,8 +170,8 @@ extension Overview {
 }
 
 extension EndpointError {
-    /// Converts an error that should end the AMQP operation named by `what`. Returns nil if the operation should be
-    /// tried at another address instead.
+    /// Converts an error that trying another address would not fix, such as a refusal by the broker. Returns nil for
+    /// any other error. `what` names the AMQP operation in the message, such as "the move".
     init?(ending what: String, _ error: any Error) {
         switch error {
         case let error as EndpointError: self = error

@@ -9,9 +9,9 @@ internal import WarrenMessagesModel
 final class ExchangeTail: MessageSource {
     /// The maximum total size of the messages in the temporary queue, in bytes (`x-max-length-bytes`).
     private static let backlogBytes: Int64 = 32 << 20
-    /// How often the queue's length is checked.
+    /// How often the length of the temporary queue is checked.
     private static let checkInterval = Duration.seconds(1)
-    /// The number of length checks from one reading of the bindings and statistics to the next.
+    /// The exchange's bindings and the queue's statistics are read again after this many checks of the queue's length.
     private static let checksPerReading = 5
     /// How long closing the tail may spend on removing bindings.
     private static let unbindTime = Duration.milliseconds(500)

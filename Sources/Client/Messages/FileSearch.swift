@@ -15,15 +15,15 @@ final class FileSearch: MessageSource {
         var isClosed = false
     }
 
-    /// The search pauses while the matches that the caller has not dequeued exceed this many bytes.
+    /// The search pauses while more than this many bytes of matches are waiting to be dequeued.
     private static let maxWeight = 1 << 20
     /// How long the search sleeps before it checks again whether the caller has dequeued matches, in seconds.
     private static let pauseSeconds = 0.05
 
     private let contents = Mutex(Contents())
 
-    /// Opens the file and starts searching it in the background. Lines that the file's `TakenFile` record marks as
-    /// restored are skipped.
+    /// Opens the file and starts searching it in the background. If the file has a record of which messages were
+    /// already restored (`TakenFile`), those messages are skipped.
     init(path: String, only selection: MessageSelection) throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         let restored = TakenFile(path: path)?.restored ?? []

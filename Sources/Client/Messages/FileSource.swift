@@ -28,7 +28,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private var unsettledLines = CircularBuffer<Int>()
     /// The lines that are confirmed although an earlier line is still unsettled.
     private var linesConfirmedAhead: [Int] = []
-    /// The last line that was supplied.
+    /// The number of the last line whose message was passed to the run.
     private var lastLine: Int
     /// The line number that the progress note holds.
     private var notedLine: Int
@@ -59,6 +59,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         notePath = notes.progressPath
         FileManager.default.createPrivateDirectory(file.notes)
         takenFile = TakenFile(path: file.path)
+        // If the user has chosen the first line, the notes of earlier restores do not cause any line to be skipped.
         skipped = takenFile?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
         // A `TakenFile` has its own record of the restored lines, so the progress note is ignored.
         let resumeLine = takenFile == nil ? notes.nextLine : nil
@@ -80,7 +81,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         return isAtEnd || readProblem != nil
     }
 
-    /// The first line that is not settled.
+    /// The line at which an interrupted restore must resume: the first that is neither confirmed nor skipped.
     private var nextLine: Int { unsettledLines.first ?? lastLine + 1 }
 
     /// Passes the next few messages to the run. If the run can take more, it asks again after the loop's other work.
@@ -110,7 +111,8 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return MessageFileError(cannot: "write", notePath).description
         }
         notedLine = nextLine
-        return nextLine - nextLineAtLastSave >= MoveOrder.window ? saveRestoredLines() : nil
+        let linesSinceLastSave = nextLine - nextLineAtLastSave
+        return linesSinceLastSave >= MoveOrder.window ? saveRestoredLines() : nil
     }
 
     /// Saves which lines were restored. Returns an error text on failure, and nil on success.
@@ -162,14 +164,22 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return
         }
         restored.insert(Int(tag))
-        skip(tag)
-        // Remember this line in case it lies beyond `nextLine`, and forget earlier entries that `nextLine` has passed.
-        linesConfirmedAhead = unsettledLines.isEmpty ? [] : linesConfirmedAhead.drop { $0 < nextLine } + [Int(tag)]
+        removeUnsettledLine(tag)
+        if unsettledLines.isEmpty {
+            linesConfirmedAhead = []
+        } else {
+            // This line may have been confirmed ahead of an unsettled one. Forget entries that are no longer ahead.
+            linesConfirmedAhead = linesConfirmedAhead.drop { $0 < nextLine } + [Int(tag)]
+        }
     }
 
-    /// Removes a line from the unsettled ones without marking it as restored.
+    /// Settles a line without marking it as restored.
     func skip(_ tag: UInt64) {
         loop.preconditionInEventLoop()
+        removeUnsettledLine(tag)
+    }
+
+    private func removeUnsettledLine(_ tag: UInt64) {
         if unsettledLines.last == Int(tag) {
             unsettledLines.removeLast()
         } else if let index = unsettledLines.firstIndex(of: Int(tag)) {

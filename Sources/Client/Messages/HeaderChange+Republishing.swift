@@ -4,10 +4,12 @@ internal import WarrenMessagesModel
 extension HeaderChange {
     /// Decides what happens to a header when its message is published again.
     ///
-    /// The broker's own counters are dropped, because they would go on counting in the new queue (RabbitMQ 4.3 counts
-    /// every read). `CC` and `BCC` are renamed, because they would route the message to other queues again (RabbitMQ,
-    /// "Sender-selected Distribution"). The new names keep the sort order of the old ones, because RabbitMQ 4 sorts
-    /// headers and a returned message must look as it was sent.
+    /// The broker's delivery counters are dropped, because they would go on counting in the new queue (RabbitMQ 4.3
+    /// counts every read). `CC` and `BCC` are renamed, because they would route the message to other queues again
+    /// (RabbitMQ, "Sender-selected Distribution").
+    ///
+    /// A returned message is recognised by its bytes, and RabbitMQ 4 sorts headers by name. The new names therefore
+    /// sort like the old ones, so that the broker does not reorder them.
     static func forRepublishing(_ name: UnsafeRawBufferPointer) -> HeaderChange {
         // Compare the length first, which rules out most names without reading them.
         switch name.count {

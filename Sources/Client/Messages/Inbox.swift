@@ -14,9 +14,9 @@ final class Inbox: Sendable {
         /// The approximate memory that the `waiting` messages take, in bytes.
         var weight = 0
         var received = 0
-        /// The highest delivery tag whose acknowledgement has come due.
+        /// The highest delivery tag that has been acknowledged, or would have been if the reading had not ended.
         var acknowledged: UInt64 = 0
-        /// When the last acknowledgement is due.
+        /// When the most recently scheduled acknowledgement will be sent.
         var dueAt = ContinuousClock.now
         var failure: EndpointError?
         var cleanUp: CleanUp?
@@ -29,7 +29,7 @@ final class Inbox: Sendable {
     /// The maximum size of the buffered messages, in bytes. The prefetch count alone is not a hard limit, because
     /// RabbitMQ 3.10 delivers a stream in whole chunks.
     private static let maxWeight = 128 << 20
-    /// The most bytes that are counted for one message, so that a wrong size in its header cannot overflow the sum.
+    /// Caps the size of one message when sizes are added up, so that a wrong size in a header cannot overflow the sum.
     private static let maxCountedBytes = 1 << 30
     private static let cleanUpTime = Duration.seconds(2)
 
@@ -103,8 +103,10 @@ final class Inbox: Sendable {
         upTo lastTag: UInt64, bytes: Int, after hold: Duration, in contents: inout Contents
     ) {
         let now = ContinuousClock.now
-        // When these bytes would have been transferred at `bytesPerSecond`, after those of earlier calls.
-        let transferredAt = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
+        // Work out when these bytes would have arrived at `bytesPerSecond`, following those of earlier calls.
+        let earlierBytesTransferredAt = contents.dueAt - hold
+        let transferTime: Duration = .seconds(1) * bytes / Self.bytesPerSecond
+        let transferredAt = max(now, earlierBytesTransferredAt) + transferTime
         contents.dueAt = transferredAt + hold
         channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
             self?.acknowledge(upTo: lastTag)

@@ -16,7 +16,7 @@ package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
 
-    /// Where the addresses come from. An address is never used if it turns out to reach a different broker than the
+    /// Where the AMQP addresses come from. An address is never used if it turns out to reach another broker than the
     /// management API.
     package enum Origin: Sendable {
         /// The addresses come from the broker's list of listeners. Each is used only if it is proven to reach that
@@ -35,8 +35,8 @@ package final class MessageMover: MessageMoving {
     let provenForStreams = Mutex<Set<[String]>>([])
     private let fallback: (any MessageMoving)?
 
-    /// A mover that uses the first address that answers, and ignores the virtual hosts of the addresses. If none
-    /// answers, the fallback moves the messages.
+    /// Creates a mover that uses the first of the `addresses` that answers, or `fallback` if none does. A vhost in an
+    /// address is ignored, because each move names its own.
     package init(fallback: (any MessageMoving)? = nil, origin: Origin = .listeners, addresses: @escaping Addresses) {
         self.addresses = addresses
         self.origin = origin
@@ -75,7 +75,7 @@ package final class MessageMover: MessageMoving {
         fileprivate let endpoint: any Inspecting
         fileprivate let vhost: String
 
-        /// Creates a destination from the other broker's mover and management endpoint.
+        /// `mover` and `endpoint` are those of the broker that receives the messages.
         package init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
             self.mover = mover
             self.endpoint = endpoint
@@ -83,17 +83,19 @@ package final class MessageMover: MessageMoving {
         }
     }
 
-    /// Moves messages; see ``MessageMoving``. Messages in the order's `listed` can only be copied by this method,
-    /// because only the ``QueueHold`` that read them can acknowledge them.
+    /// Moves messages; see ``MessageMoving``. If the order lists messages that were read earlier, this method can copy
+    /// them but not move them, because only the ``QueueHold`` that read them can acknowledge them.
     /// - Throws: If no address answers, or if the broker refuses to begin.
     package func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        guard order.keeps || order.listed.isEmpty else {
+        let isCopy = order.keeps
+        guard isCopy || order.listed.isEmpty else {
             throw .notBegun("the move", reason: "the messages are not held")
         }
         do throws(EndpointError) {
-            return try await run(.read(order, at: endpoint), at: endpoint, hold: nil, to: nil, report: report)
+            let movePlan = try await MovePlan.read(order, at: endpoint)
+            return try await run(movePlan, at: endpoint, hold: nil, to: nil, report: report)
         } catch let failure {
             // The fallback stands in only if AMQP is unavailable, and only to move from a queue to a broker.
             let isFromQueueToBroker = order.source == .queue && order.publishes

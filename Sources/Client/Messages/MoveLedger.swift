@@ -15,15 +15,15 @@ struct MoveLedger {
     }
 
     private enum State: Hashable {
-        /// It was published, and is either confirmed or still waiting for its confirm.
+        /// Nothing has gone wrong with the message: it is either confirmed or still waiting for its confirm.
         case onItsWay
-        /// It was unroutable.
+        /// The broker returned the message as unroutable.
         case returned
-        /// The target refused it.
+        /// The target nacked the message.
         case refused
-        /// It is unknown whether the target has it.
+        /// It is unknown whether the target has the message.
         case unsure
-        /// It has been counted as moved, and remains in the list only because an earlier message is unanswered.
+        /// The message has been counted as moved. It is still in `published` only because an earlier one is unanswered.
         case settled
     }
 
@@ -38,20 +38,18 @@ struct MoveLedger {
         var isWaiting: Bool { state == .onItsWay && !isAnswered }
     }
 
-    /// Published messages that are not settled in their queue, in order.
+    /// The messages that were published to the target and are not yet settled in the source queue, oldest first.
     private var published = CircularBuffer<Published>()
     /// The publisher confirm sequence number of the first message in `published`.
     private var firstSequence: UInt64 = 1
-    /// The lowest tag of the deliveries that are held until the end.
+    /// The lowest tag of the deliveries that stay unacknowledged, to be requeued at the end of the move.
     private var lowestHeldTag: UInt64?
-    /// Whether messages are copied instead of moved.
     private let isCopying: Bool
     /// How many more messages may be acknowledged while the queue still delivers; nil for no limit. Each
     /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user
     /// asked to move.
-    private var remainingAcks: Int?
+    private var acksAllowedWhileDelivering: Int?
 
-    /// The progress so far.
     private(set) var tally = MoveTally()
     /// The number of published messages that the target has neither confirmed nor refused yet.
     private(set) var unanswered = 0
@@ -59,14 +57,14 @@ struct MoveLedger {
     var unsettled: Int { published.count }
     /// The tags of the messages whose copies were confirmed; empty for a move.
     private(set) var copied: [UInt64] = []
-    /// Whether the target refused a message.
+    /// Whether the target has nacked any message.
     private(set) var isRefused = false
 
-    /// Creates a ledger for a copy if `keeps` is true, and otherwise for a move. `allowance` is the source's
-    /// ``MoveSource/allowance``.
+    /// Creates a ledger for a copy if `keeps` is true, and otherwise for a move. `allowance` is how many messages may
+    /// be acknowledged while the source still delivers; nil for no limit.
     init(keeps: Bool, allowance: Int?) {
         self.isCopying = keeps
-        self.remainingAcks = allowance
+        self.acksAllowedWhileDelivering = allowance
     }
 
     /// The number of messages that are being moved or have been moved.
@@ -136,12 +134,12 @@ struct MoveLedger {
 
     /// Holds back acknowledgements until the queue has stopped delivering, so that most of them can be combined into
     /// one.
-    mutating func holdAcknowledgements() { remainingAcks = 0 }
+    mutating func holdAcknowledgements() { acksAllowedWhileDelivering = 0 }
 
     /// Call this once the queue has stopped delivering. Returns the acknowledgements that were held back, including
     /// those of confirmed messages that come after unconfirmed ones.
     mutating func releaseAcknowledgements() -> [Acknowledgement] {
-        remainingAcks = nil
+        acksAllowedWhileDelivering = nil
         var acknowledgements = settleAnsweredMessages()
         // Confirmed messages that are still in the list are stuck behind an unanswered one. Settle them one by one.
         for position in published.indices {
@@ -165,12 +163,12 @@ struct MoveLedger {
         published.removeAll()
     }
 
-    /// Removes the answered messages from the front of `published`, as far as ``remainingAcks`` allows, and counts them
+    /// Removes the answered messages from the front of `published`, while acknowledgements are allowed, and counts them
     /// in the tally. Returns the acknowledgements for those that were moved, combined into one where possible.
     private mutating func settleAnsweredMessages() -> [Acknowledgement] {
         var acknowledgements: [Acknowledgement] = []
         var multipleAckTag: UInt64?
-        while let message = published.first, message.isAnswered, remainingAcks != 0 {
+        while let message = published.first, message.isAnswered, acksAllowedWhileDelivering != 0 {
             published.removeFirst()
             firstSequence += 1
             if message.state == .settled { continue }
@@ -186,10 +184,10 @@ struct MoveLedger {
             } else if let lowestHeldTag, lowestHeldTag < message.tag {
                 // A `multiple` acknowledgement would also remove the earlier message that must stay.
                 acknowledgements.append(Acknowledgement(tag: message.tag, multiple: false))
-                remainingAcks? -= 1
+                acksAllowedWhileDelivering? -= 1
             } else {
                 multipleAckTag = message.tag
-                remainingAcks? -= 1
+                acksAllowedWhileDelivering? -= 1
             }
         }
         if let multipleAckTag { acknowledgements.insert(Acknowledgement(tag: multipleAckTag, multiple: true), at: 0) }

@@ -6,7 +6,7 @@ internal import WarrenMessagesModel
 internal import WarrenTopology
 
 extension MoveRun {
-    /// A connection with its user and vhost, and the management endpoint of its broker.
+    /// The source or the target side of a move: an AMQP connection, its URI, and the management API of its broker.
     struct End {
         let connection: ClientConnection
         let uri: AMQPURI
@@ -42,9 +42,10 @@ extension MoveRun {
             }
         }
         if case .file(let path) = order.target {
-            target = FileTarget(
-                try MessageFileWriter(path: path, mayExist: !order.keeps), from: ConversionNames(order.from).queue,
-                on: loop)
+            let isCopy = order.keeps
+            let writer = try MessageFileWriter(path: path, mayExist: !isCopy)
+            // If the source is the temporary queue of a conversion, the file names the original queue instead.
+            target = FileTarget(writer, from: ConversionNames(order.from).queue, on: loop)
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
@@ -88,6 +89,7 @@ extension MoveRun {
                 room.record(try await meter.measure(request), for: request)
             }
         }
+        // After a login by certificate, the user's name is not known.
         let user = end.uri.hasExternalLogin ? nil : end.uri.user
         // The management API's user may differ from the AMQP user, so its `impersonator` tag counts only if the names
         // match. Without that tag, messages with another `user-id` are not moved.

@@ -30,7 +30,7 @@ final class MoveRun: @unchecked Sendable {
     struct Publishing {
         /// The user of the connection; nil after a login by certificate, which may stand for any user.
         let user: String?
-        /// Whether the broker lets that user publish with the `user-id` of others.
+        /// Whether the broker lets the connection's user publish messages whose `user-id` names another user.
         let isImpersonator: Bool
         var room: TargetRoom
         let meter: QueueMeter
@@ -49,7 +49,7 @@ final class MoveRun: @unchecked Sendable {
         let lastActivityAt: NIODeadline
     }
 
-    /// The plan's order, with the count that the source and the target allow.
+    /// What to move. Its count is already reduced to the messages that the source has and the target has room for.
     private let order: MoveOrder
     private var router: MoveRouter
     private let safety: SafetyCopy
@@ -76,8 +76,8 @@ final class MoveRun: @unchecked Sendable {
     /// The bytes that have arrived since the last permission check began.
     private var readAheadBytes = 0
     private var caveats = MoveCaveats()
-    /// The original exchanges through which messages were published again, because these exchanges routed only to the
-    /// target queues. They are checked for new bindings after the move.
+    /// A message may be republished through its original exchange if that routes only to the target queues. These are
+    /// the exchanges that were used in this way. They are checked for new bindings after the move.
     private var reusedExchanges: Set<ExactName> = []
     private var hasBegun = false
     /// Whether messages are still being taken from the source. Once this is false, new deliveries are only held.
@@ -92,7 +92,6 @@ final class MoveRun: @unchecked Sendable {
     /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
     /// being checked.
     private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
-    /// The number of messages received from the source.
     private var received = 0
     /// The number of dead letters that were sent back to each origin queue.
     private var destinations: [ExactName: Int] = [:]
@@ -142,7 +141,7 @@ final class MoveRun: @unchecked Sendable {
         }
         var (tally, meter) = await onLoop { [self] in (finishAndTally(), publishing?.meter) }
         await target.finish()
-        // Warn of queues that were bound during the move, because they may have received copies of the messages.
+        // Warn of queues that were newly bound during the move, because they may have received copies of the messages.
         if let meter, tally.moved > 0 {
             let (plan, exchanges) = await onLoop { [self] in (router.plan, reusedExchanges) }
             // Use a new task, so that this check also runs after the move was cancelled.
@@ -260,7 +259,8 @@ final class MoveRun: @unchecked Sendable {
         let message = read(delivery.message)
         // Any delivery from a queue may end up being requeued, so save a copy if requeueing could lose it.
         if order.source == .queue {
-            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
+            let isCopy = order.keeps
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: isCopy))
         }
         let isBackedUp = isWindowFull || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
@@ -326,7 +326,7 @@ final class MoveRun: @unchecked Sendable {
         }
         source.supply(self)
         safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(because: failure.description) } }
-        // A queue that was just found full is measured again at the next tick.
+        // If a measurement has just found the target full, leave the next one to `tick()` instead of repeating it now.
         let isTargetKnownFull = shortage?.reason != nil
         if !isTargetKnownFull { measureTarget() }
         pauseOrResumeSource()
@@ -362,7 +362,8 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: On the loop
 
-    /// Whether the limit for unsettled messages is reached. The limit bounds the duplicates if the process is killed.
+    /// Whether the most messages allowed are published but not yet acknowledged at the source. These messages would be
+    /// duplicated if the process were killed, which is why their number is limited.
     private var isWindowFull: Bool { ledger.unsettled >= MoveOrder.window }
 
     /// Decodes as much of a message as the plan needs. If nothing in the properties matters to the plan, only the
@@ -392,15 +393,15 @@ final class MoveRun: @unchecked Sendable {
             let isSurplus = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
             if isSurplus {
                 hold(delivery, message, nil)
-            } else if let reason = try passOn(delivery, message) {
-                hold(delivery, message, reason)
+            } else if let reasonToStay = try passOn(delivery, message) {
+                hold(delivery, message, reasonToStay)
                 source.skip(delivery.tag)
             }
         } catch {
             hold(delivery, message, .unroutable)
             end(because: "a message has properties that cannot be read")
         }
-        // If the message has to wait, `passOn` has set `isCheckingPermissions` or `shortage`.
+        // `passOn` signals that the message has to wait by setting `isCheckingPermissions` or `shortage`.
         if isTaking, isCheckingPermissions { return false }
         if isTaking, let shortage { return retryOrPostpone(delivery, message, shortage: shortage) }
         lastActivityAt = .now()
@@ -413,7 +414,8 @@ final class MoveRun: @unchecked Sendable {
         _ delivery: ClientChannel.Delivery, _ message: ReadMessage, shortage: TargetRoom.Shortage
     ) -> Bool {
         guard let reason = reasonToStopWaiting(for: shortage) else { return false }
-        // If the message cannot safely stay, retry with the room that was left free for other publishers.
+        // The target is full, but a part of its limit may have been left free for other publishers. Use that part if
+        // the message cannot safely stay in its source.
         if mustReachTarget(message), publishing?.room.leavesHeadroom == true {
             publishing?.room.leavesHeadroom = false
             self.shortage = nil
@@ -434,7 +436,8 @@ final class MoveRun: @unchecked Sendable {
     /// Whether a message cannot safely stay in its source, because that is the temporary queue of a conversion or
     /// because requeueing could lose the message.
     private func mustReachTarget(_ message: ReadMessage) -> Bool {
-        order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
+        let isFromTemporaryQueue = order.conversionLeg == .back
+        return isFromTemporaryQueue || !router.plan.losses(returning: message, isHeld: false).isEmpty
     }
 
     /// Measures the target queue that lacks room. Does nothing while confirms are outstanding, because the queue's
@@ -527,6 +530,7 @@ final class MoveRun: @unchecked Sendable {
         if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
         let movesDeathHeaders = !added.isEmpty
         let change = movesDeathHeaders ? HeaderChange.forSendingBack : HeaderChange.forRepublishing
+        // A conversion moves the message twice, so the move into its temporary queue records the original exchange.
         if order.conversionLeg == .out { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
         let keys = placement.blindCopies
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
@@ -595,7 +599,7 @@ final class MoveRun: @unchecked Sendable {
         if tally.moved == sentBackCount { tally.destinations = destinations }
         caveats.sharedTargets = publishing?.room.sharedQueues ?? []
         if tally.moved > 0 { tally.caveats = caveats }
-        // The tag of a listed message is its place in the list, from 1.
+        // For messages that come from a list, the delivery tag is the position in that list, counted from 1.
         if !order.listed.isEmpty {
             tally.copiedOffsets = Set(ledger.copied.compactMap { order.listed[Int($0) - 1].offset })
         }
@@ -618,15 +622,15 @@ final class MoveRun: @unchecked Sendable {
         return isHoldLimitReached || hasSeenAll
     }
 
-    /// Whether the move has examined as many messages as the order allows. With a selection, the limit is the number
-    /// that were ready at the start, because later ones may be messages that were just moved and have failed again.
+    /// Whether the move has examined as many messages as the order allows. A move that selects messages examines only
+    /// those that were ready at its start. Later ones may be messages that it has moved, and that have come back.
     private var hasSeenAll: Bool {
         guard let readyAtStart = source.readyAtStart else { return false }
         let limit = order.selection.isEmpty ? order.count : readyAtStart
         return ledger.tally.seen >= limit
     }
 
-    /// Whether the limit for held messages is reached.
+    /// Whether the messages that are held until the end have used up the prefetch count, so that no more can arrive.
     private var isHoldLimitReached: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
 
     /// Whether to stop waiting for the target, because a connection has failed or nothing has happened for too long.

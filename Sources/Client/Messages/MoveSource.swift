@@ -54,8 +54,8 @@ final class QueueSource: MoveSource {
     /// How long a non-empty queue may deliver nothing before the move gives up, if the silence has a likely cause: the
     /// queue has another consumer, or held messages have used up the prefetch count.
     private static let longQuiet: TimeAmount = .seconds(15)
-    /// Like `longQuiet`, if the silence has no known cause. RabbitMQ 4.3 on a busy machine (load 18 on two cores) took
-    /// over 15 s to deliver the first message of a quorum queue.
+    /// How long a non-empty queue may deliver nothing if the silence has no known cause. RabbitMQ 4.3 on a busy machine
+    /// (load 18 on two cores) took over 15 s to deliver the first message of a quorum queue.
     static let maxQuiet: TimeAmount = .seconds(60)
     /// How many `basic.get` requests may await a reply at once.
     private static let maxOpenGets = 32
@@ -88,9 +88,8 @@ final class QueueSource: MoveSource {
         usesGet = isAutoDelete || order.count == 0
     }
 
-    /// The broker delivers `prefetch` messages at once and one more for each acknowledgement, so this many
-    /// acknowledgements bring the total to the order's count. There is no limit if the order holds messages, or in
-    /// `basic.get` mode.
+    /// How many acknowledgements may be sent before the consumer is cancelled; nil for no limit. The broker delivers
+    /// `prefetch` messages at once and one more for each acknowledgement, so any more would exceed the order's count.
     var allowance: Int? {
         if order.holdsMessages || usesGet { return nil }
         return order.count - order.prefetch
@@ -137,15 +136,16 @@ final class QueueSource: MoveSource {
     private func canSendGet(for run: MoveRun) -> Bool {
         let gets = state.value.gets
         guard !gets.foundEmpty, gets.open < Self.maxOpenGets else { return false }
-        return gets.sent < start.ready && gets.sent < getLimit(for: run)
+        return gets.sent < start.ready && gets.sent < allowedGetCount(for: run)
     }
 
-    /// The maximum total number of `basic.get` requests so far. It is the number of deliveries that a consumer's
-    /// prefetch count would have allowed by now.
-    private func getLimit(for run: MoveRun) -> Int {
+    /// How many `basic.get` requests may have been sent by now. This imitates a consumer: it is the number of
+    /// deliveries that the prefetch count would have allowed.
+    private func allowedGetCount(for run: MoveRun) -> Int {
         guard order.holdsMessages else { return order.count }
         // Each moved message frees a place in the prefetch count. A copied one does not, because it stays held.
-        let freedPlaces = order.keeps ? 0 : run.progress.taken
+        let isCopy = order.keeps
+        let freedPlaces = isCopy ? 0 : run.progress.taken
         return order.prefetch + freedPlaces
     }
 
@@ -208,7 +208,7 @@ final class QueueSource: MoveSource {
 
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
         if held > 0 { return try await safety.requeue(held, on: channel) }
-        // The queue handles this after the acknowledgements, so the reply means that they have arrived.
+        // The queue handles requests in order, so its reply to this one shows that the acknowledgements have arrived.
         _ = try await channel.count(order.from.name)
     }
 
@@ -217,7 +217,8 @@ final class QueueSource: MoveSource {
         tally.consumers = start.consumers
         // After a failure, it is unknown which acknowledgements the broker had stored. Any moved message may then still
         // be in this queue as well.
-        let mayLeaveDuplicates = !order.keeps && order.target != .nowhere
+        let isCopy = order.keeps
+        let mayLeaveDuplicates = !isCopy && order.target != .nowhere
         if channel.failure != nil, mayLeaveDuplicates { tally.unsure += tally.moved }
         let hasReachedHoldLimit = tally.held(by: order) >= HoldStatus.maxMessages
         if hasReachedHoldLimit { tally.beyondLimit = max(0, start.ready - tally.seen) }
@@ -284,12 +285,15 @@ final class ListedSource: MoveSource {
 }
 
 extension MoveOrder {
-    /// The maximum number of unacknowledged deliveries. With a selection it is the most that may be held, because any
-    /// number of messages may be skipped. Otherwise it never exceeds the count, because surplus messages are requeued
-    /// at the end, which may count towards their delivery limit.
+    /// The prefetch count for the consumer that reads the source queue.
     var prefetch: Int {
+        // Messages that do not match a selection stay unacknowledged, and there may be any number of them.
         guard selection.isEmpty else { return HoldStatus.maxMessages }
-        return min(count, keeps ? HoldStatus.maxMessages : Self.window)
+        // A copy leaves all its messages unacknowledged, whereas a move acknowledges them as it goes.
+        let isCopy = keeps
+        let maxUnacknowledged = isCopy ? HoldStatus.maxMessages : Self.window
+        // Messages beyond `count` would be requeued at the end, which may count towards their delivery limit.
+        return min(count, maxUnacknowledged)
     }
 }
 
@@ -298,11 +302,14 @@ extension MoveTally {
     var stayingCount: Int { staying.values.reduce(0, +) }
 
     /// The number of messages that were examined and are held until the end of the move.
-    func held(by order: MoveOrder) -> Int { order.keeps ? seen : stayingCount }
+    func held(by order: MoveOrder) -> Int {
+        let isCopy = order.keeps
+        return isCopy ? seen : stayingCount
+    }
 }
 
 extension ClientChannel {
-    /// Asks for the number of ready messages and of consumers.
+    /// Reads how many ready messages and consumers a queue has, with a passive `queue.declare`.
     func count(_ queue: String) async throws(ClientError) -> (ready: Int, consumers: Int) {
         guard case .queueDeclareOK(let reply) = try await call(QueueDeclare(queue: queue, passive: true)) else {
             throw .protocolViolation("a wrong answer to queue.declare")

@@ -81,7 +81,7 @@ final class FileTarget: MoveTarget {
     private let startedAt = Int(Date().timeIntervalSince1970 * 1_000)
 
     private struct State {
-        /// How many messages were put so far, which is also the number of the last one.
+        /// How many messages the target has received. This is also the confirm sequence number of the last one.
         var count: UInt64 = 0
         var isWriting = false
     }

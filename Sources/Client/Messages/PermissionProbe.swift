@@ -13,8 +13,8 @@ package import WarrenMessagesModel
 /// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own
 /// channel.
 actor PermissionProbe {
-    /// After this many refusals, one refused routing key marks its whole exchange as forbidden. The limit exists
-    /// because each refusal closes a channel and writes a line to the broker's log.
+    /// Routing keys are checked one by one until this many were refused. After that, a refused key makes its whole
+    /// exchange count as forbidden, because each refusal closes a channel and writes a line to the broker's log.
     private static let maxRefusals = 100
 
     private let connection: ClientConnection

@@ -38,13 +38,12 @@ final class QueueHold: MessageSource, MessageMoving {
         }
     }
 
-    /// The number of messages in the first round.
+    /// The number of messages in the first batch that is read. It is small because their sizes are not known yet.
     private static let firstRound = 8
-    /// The maximum number of messages in any round.
     private static let maxRound = 500
     /// A round asks for at most this many times the number of messages received so far.
     private static let roundGrowth = 3
-    /// After this time without a delivery, the queue is asked whether it still has messages.
+    /// After this time without a delivery, the broker is asked whether the queue still has messages.
     private static let emptyCheckDelay: Duration = .seconds(1)
     /// The time between two checks while waiting for deliveries or for a move.
     private static let pollInterval: Duration = .milliseconds(20)
@@ -181,9 +180,9 @@ final class QueueHold: MessageSource, MessageMoving {
     private func nextRoundSize(toward count: Int, ready: Int) -> Int {
         contents.withLock { contents in
             contents.status.waiting = ready
-            // How many more messages of the largest size so far would reach the byte limit.
-            let fittingCount =
-                (HoldStatus.maxBytes - contents.bytes + contents.largestSize - 1) / contents.largestSize
+            // Assume that the next messages are as large as the largest so far, and round their number up.
+            let remainingBytes = HoldStatus.maxBytes - contents.bytes
+            let fittingCount = (remainingBytes + contents.largestSize - 1) / contents.largestSize
             let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
             return min(count - contents.received, ready, fittingCount, roundLimit)
         }
@@ -218,7 +217,8 @@ final class QueueHold: MessageSource, MessageMoving {
 
     // MARK: Moving
 
-    /// Moves the listed messages of an order, which must all be held, and then its ``MoveOrder/remainder``.
+    /// Moves the messages that the order lists, which must all be held. It then moves as many further messages from the
+    /// queue as ``MoveOrder/remainder`` asks for.
     func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
@@ -234,13 +234,14 @@ final class QueueHold: MessageSource, MessageMoving {
         // too many.
         reading?.cancel()
         await reading?.value
-        let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
+        let movePlan = try await MovePlan.read(order, at: endpoint)
+        let tally = try await mover.run(movePlan, at: endpoint, hold: self, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
         return await moveRemainder(of: order, after: tally, at: endpoint, report: report)
     }
 
-    /// Moves the unread messages that follow the listed ones in a second run. Returns `tally`, which is the first
-    /// run's, combined with the tally of the second.
+    /// Starts a second run for the unread messages behind the listed ones. Returns the first run's `tally` combined
+    /// with that of the second.
     private func moveRemainder(
         of order: MoveOrder, after tally: MoveTally, at endpoint: any Inspecting,
         report: @escaping @Sendable (MoveTally) -> Void

@@ -5,8 +5,8 @@ internal import WarrenManagementModel
 struct QueueMeter: Sendable {
     /// How long the management API may take to catch up with the message count that AMQP reports.
     private static let statisticsPatience: Duration = .seconds(60)
-    /// How long to wait for the management API's message count to match AMQP's if the queue's length keeps changing.
-    /// The two may then never agree. RabbitMQ's statistics are up to 10 s behind.
+    /// A shorter wait than `statisticsPatience`, for a queue whose length keeps changing, because the two counts may
+    /// then never agree. It equals the longest delay of RabbitMQ's statistics.
     private static let changingPatience: Duration = .seconds(10)
     private static let interval: Duration = .milliseconds(500)
 
@@ -41,9 +41,8 @@ struct QueueMeter: Sendable {
                 observedCounts.insert(messageCount)
                 let isLengthChanging = observedCounts.count > 1
                 let mustEstimate = elapsed > (isLengthChanging ? Self.changingPatience : Self.statisticsPatience)
-                if let bytes, bytes >= 0, let statisticsCount, statisticsCount > 0,
-                    statisticsCount == messageCount || mustEstimate
-                {
+                let isSizeUsable = statisticsCount == messageCount || mustEstimate
+                if isSizeUsable, let bytes, bytes >= 0, let statisticsCount, statisticsCount > 0 {
                     guard haveCountsMatched || mustEstimate else {
                         haveCountsMatched = true
                         try await waitForStatistics()
@@ -76,7 +75,8 @@ struct QueueMeter: Sendable {
         return length
     }
 
-    /// The size and the number of the messages that count for a request, according to the broker's statistics.
+    /// The size and the number of a queue's messages, according to the broker's statistics. Only ready messages are
+    /// included, unless the request wants the total.
     private func reportedSize(for request: TargetRoom.Request) async throws(EndpointError) -> (bytes: Int?, count: Int?)
     {
         let statistics = try await endpoint.listedQueue(request.queue.id, withStatistics: true)
@@ -84,7 +84,7 @@ struct QueueMeter: Sendable {
         return (statistics.messageBytesReady, statistics.messagesReady)
     }
 
-    /// The ready messages of a queue now.
+    /// Asks over AMQP how many messages a queue has ready, and whether it has consumers.
     func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
         if let problem = queue.amqpProblem { throw unknownLengthError(queue, problem) }
         do throws(ClientError) {

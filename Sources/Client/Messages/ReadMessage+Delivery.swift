@@ -19,7 +19,7 @@ extension ReadMessage {
         }
     }
 
-    /// Only the exchange and the routing key of a delivery.
+    /// Copies only the exchange and the routing key of a delivery. The body and the properties are left empty.
     init(addressOf message: ClientMessage) {
         let (exchange, key) = message.published
         self.init(exchange: exchange, key: key, body: [], receivedAt: Int(Date().timeIntervalSince1970 * 1_000))

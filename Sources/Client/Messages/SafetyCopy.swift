@@ -11,7 +11,7 @@ internal import WarrenTopology
 /// counted.
 final class SafetyCopy: Sendable {
     private struct Entry {
-        /// The position of its line in the file.
+        /// The index of the message's line in the file, counted from 0.
         let position: Int
         /// The ways in which the message could be lost if it is requeued.
         var whenReturned: [Hazard] = []
@@ -34,7 +34,7 @@ final class SafetyCopy: Sendable {
 
         func isAcknowledged(_ tag: UInt64) -> Bool { tag <= acknowledgedUpTo || entries[tag]?.isAcknowledged == true }
 
-        /// The messages that go back to their queue, and that this could lose.
+        /// The unacknowledged messages that requeueing could lose.
         var requeuedWithHazards: [Entry] {
             entries.filter { tag, entry in !isAcknowledged(tag) && !entry.whenReturned.isEmpty }.map(\.value)
         }
@@ -44,7 +44,7 @@ final class SafetyCopy: Sendable {
     /// queues.
     private static let patience: Duration = .seconds(2)
     private static let interval: Duration = .milliseconds(100)
-    /// The maximum number of target queues for which Warren waits until consumers have emptied them.
+    /// With more target queues than this, Warren does not wait to see whether their consumers empty them.
     private static let maxWatchedTargets = 16
 
     private let queue: QueueID
@@ -138,8 +138,8 @@ final class SafetyCopy: Sendable {
 
     /// Waits until the queue has `expectedReady` messages twice in a row, and returns whether it did in time.
     ///
-    /// A quorum queue may answer before it has handled the return. The count must also be stable, because a new
-    /// message from a publisher could hide a dropped one.
+    /// Waiting is necessary because a quorum queue may report its length before it has requeued the messages. One match
+    /// is not enough, because a new message from a publisher could hide a dropped one.
     private func waitForLength(_ expectedReady: Int, on channel: ClientChannel, lastSeen: Int) async throws(ClientError)
         -> Bool
     {
@@ -157,7 +157,8 @@ final class SafetyCopy: Sendable {
     /// Removes the messages that are known to have survived from the copy. Returns what is still at risk; nil if
     /// nothing is and the copy did not fail. `meter` counts the queues at the target.
     func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
-        let consumedWithin = writer == nil ? nil : await waitForConsumers(meter)
+        let keepsCopy = writer != nil
+        let consumedWithin = keepsCopy ? await waitForConsumers(meter) : nil
         let (returnedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
         var risk = MessagesAtRisk(
             count: returnedPositions.count + addedPositions.count, path: nil, wereReturned: !returnedPositions.isEmpty)
@@ -169,7 +170,8 @@ final class SafetyCopy: Sendable {
         } catch {
             risk.problem = error.description
         }
-        return risk.count == 0 && risk.problem == nil ? nil : risk
+        let hasNothingToReport = risk.count == 0 && risk.problem == nil
+        return hasNothingToReport ? nil : risk
     }
 
     /// The positions in the file of the messages that may have been dropped: those that were requeued, and those that
@@ -213,7 +215,7 @@ final class SafetyCopy: Sendable {
 }
 
 extension SavedMessage {
-    /// A delivery without the broker's counters, which would go on counting after a restore.
+    /// Copies a delivery without headers such as `x-delivery-count`, which would go on counting after a restore.
     fileprivate init(_ message: ClientMessage, from queue: QueueID) {
         var properties = WireWriter()
         do throws(WireError) {

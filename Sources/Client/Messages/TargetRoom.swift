@@ -44,7 +44,7 @@ struct TargetRoom {
         /// The messages and bytes that count towards the limit: the last measurement plus what was published since.
         var count = 0
         var bytes = 0
-        /// How many messages were not ready at the last full count.
+        /// How many messages were unacknowledged or otherwise not ready when the queue's total was last measured.
         var notReady = 0
         var hasConsumers = false
         /// How many more messages may be published before the next measurement.
@@ -61,7 +61,8 @@ struct TargetRoom {
         }
     }
 
-    /// The queue that the messages come from, if it is on this broker. The move's own consumer makes no room there.
+    /// The name of the move's source queue, if it is in the target's vhost. Should that queue also be a target, its
+    /// consumer is the move's own, and so does not count as one that makes room.
     private let source: String?
     private var gauges: [ExactName: Gauge] = [:]
 
@@ -95,7 +96,8 @@ struct TargetRoom {
         var usable = capacity
         usable.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
         // A message that is larger than the usable size must still be able to enter the empty queue.
-        if gauges[queue.name.exact]?.count != 0 { usable.maxBytes = capacity.maxBytes.map { $0 - $0 / divisor } }
+        let isKnownEmpty = gauges[queue.name.exact]?.count == 0
+        if !isKnownEmpty { usable.maxBytes = capacity.maxBytes.map { $0 - $0 / divisor } }
         return usable
     }
 
@@ -110,6 +112,7 @@ struct TargetRoom {
     /// How many more messages the queue's length limit allows. Nil if the queue has no such limit, has not been
     /// measured, or has consumers that may make room.
     func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
+        // A queue whose messages expire on arrival has room for none.
         if capacity.dropsAtOnce { return 0 }
         guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
         return usableCapacity(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }
@@ -122,7 +125,8 @@ struct TargetRoom {
         gauge.isFresh = length.total != nil || !request.capacity.dropsHead
         // If unacknowledged messages count towards the limit, fewer ready messages do not prove that there is more
         // room. So only a complete measurement may lower the count.
-        let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
+        let minimumCount = gauge.isFresh ? 0 : gauge.count
+        let count = max(length.ready + gauge.notReady, minimumCount)
         gauge.bytes = length.bytes ?? gauge.estimatedBytes(forCount: count)
         // The gauge already includes the move's own messages, so any further growth comes from other publishers.
         let wasMeasuredBefore = gauges[request.queue.name.exact] != nil
@@ -150,7 +154,7 @@ struct TargetRoom {
             guard var gauge = gauges[queue.name.exact] else { return Shortage(request: fullRequest) }
             let size = capacity.size(body: bodyBytes, properties: propertyBytes)
             let usable = usableCapacity(in: queue, capacity)
-            let fitsLength = gauge.count < usable.maxLength ?? .max
+            let fitsLength = gauge.count < (usable.maxLength ?? .max)
             guard fitsLength, size <= (usable.maxBytes ?? .max) - gauge.bytes else {
                 // The queue is declared full only on a fresh measurement. Otherwise it is measured again first.
                 let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
@@ -158,7 +162,7 @@ struct TargetRoom {
                     request: fullRequest, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
             }
             guard gauge.credit > 0 else {
-                // The message seems to fit, but the next quick count is due.
+                // The message seems to fit, but so many were published that the queue must be counted again first.
                 return Shortage(
                     request: Request(queue: queue, capacity: capacity, wantsTotal: false, wantsBytes: false))
             }

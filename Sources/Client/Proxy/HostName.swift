@@ -19,7 +19,7 @@ package struct HostName: Hashable, Sendable {
     /// Whether the host is an IPv4 or IPv6 address.
     package var isAddress: Bool { text.contains(":") || addressBytes != nil }
 
-    /// The host and a port as they are written in a URL.
+    /// The host and a port as they are written in a URL, such as "mq.example:5672" or "[::1]:5672".
     package func authority(port: Int) -> String { "\(inURL):\(port)" }
 
     /// The host as it is written in a URL, with brackets around an IPv6 address (RFC 3986 §3.2.2).
@@ -49,8 +49,8 @@ package struct HostName: Hashable, Sendable {
         return text.allSatisfy { $0.isLetter || $0.isNumber || ".-_:".contains($0) }
     }
 
-    /// Whether an entry of `no_proxy` includes the host. A name includes its subdomains; an address may have the length
-    /// of a prefix, as in `10.0.0.0/8`. Names are not resolved.
+    /// Whether an entry of `no_proxy` includes the host. The entry is a domain, which includes its subdomains, or an IP
+    /// address, or a network such as `10.0.0.0/8`. Names are not resolved.
     func isCovered(by entry: Substring) -> Bool {
         if let addressBytes { return Self.isInNetwork(addressBytes, entry) }
         let labels = text.split(separator: ".")
@@ -61,10 +61,10 @@ package struct HostName: Hashable, Sendable {
     /// Whether an address is in a network such as `10.0.0.0/8`. An entry without a prefix length is a single address.
     private static func isInNetwork(_ addressBytes: [UInt8], _ entry: Substring) -> Bool {
         let parts = entry.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-        guard let network = HostName(parts[0]).addressBytes, network.count == addressBytes.count,
-            let prefixLength = parts.count == 1 ? addressBytes.count * 8 : Int(parts[1]),
-            (0...addressBytes.count * 8).contains(prefixLength)
-        else { return false }
+        guard let network = HostName(parts[0]).addressBytes, network.count == addressBytes.count else { return false }
+        let addressBits = addressBytes.count * 8
+        let prefixLength: Int? = parts.count == 1 ? addressBits : Int(parts[1])
+        guard let prefixLength, (0...addressBits).contains(prefixLength) else { return false }
         // The address and the network must agree in every bit of the prefix.
         return (0..<prefixLength).allSatisfy { bit in
             let mask: UInt8 = 0x80 >> (bit % 8)

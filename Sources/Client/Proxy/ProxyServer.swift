@@ -10,15 +10,13 @@ package struct ProxyServer: Hashable, Sendable {
         case socks5
     }
 
-    /// The protocol, which the scheme of the URL selects.
     package let kind: Kind
-    /// Where the proxy listens.
     package let host: HostName
     /// The proxy's port. The default is 1080, as in curl.
     package let port: Int
     /// User and password, encoded for basic authentication (RFC 7617).
     package let login: String?
-    /// The environment variable that names the proxy; nil for the proxy of a context.
+    /// The environment variable that the proxy's address came from; nil if it came from the configuration file.
     let variable: String?
 
     private static let defaultPort = 1080
@@ -61,7 +59,7 @@ extension ProxyServer {
         case status(Int?)
         /// The proxy has answered with this SOCKS reply (RFC 1928 §6).
         case socksReply(UInt8)
-        /// The proxy accepts no SOCKS client without a login.
+        /// The SOCKS proxy requires a login, which Warren does not support.
         case socksLogin
         /// The proxy has closed the connection without an answer.
         case closed

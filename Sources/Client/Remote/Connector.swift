@@ -4,7 +4,7 @@ import WarrenManagementModel
 /// Works out how to connect to a broker before a console or a command starts. It finds the URLs that the typed
 /// addresses stand for, and a login that the broker accepts.
 package struct Connector: Sendable {
-    /// Makes one request at a URL, with a typed login or else with the configured one.
+    /// Checks whether a broker at `url` accepts a login, and throws if not. A nil login means the configured one.
     package typealias Knock = @Sendable (_ url: String, Login?) async throws -> Void
     /// Asks the user for a login to the broker at `place`. Returns nil if the user gives up.
     package typealias Ask = @Sendable (_ user: String?, _ place: String) async -> Login?
@@ -18,8 +18,8 @@ package struct Connector: Sendable {
     private static let maxAttempts = 3
     /// After this time without an answer, the user is told what Warren is waiting for.
     private static let noticeDelay: Duration = .seconds(2)
-    /// How long to keep waiting after that notice if all addresses are complete URLs. The console then opens without an
-    /// answer.
+    /// How long to keep waiting after `noticeDelay` if all addresses are complete URLs. The console then opens without
+    /// an answer.
     private static let completeURLTimeout: Duration = .seconds(10)
     /// How long to keep waiting if a scheme or port has to be guessed. This is practically unlimited, because each
     /// attempt has its own timeout.
@@ -28,7 +28,7 @@ package struct Connector: Sendable {
     /// The addresses that the user gave, one for each node; never empty.
     private let addresses: [BrokerAddress]
     private let user: String?
-    private let knock: Knock
+    private let tryLogin: Knock
     private let ask: Ask?
     private let say: @Sendable (String) -> Void
 
@@ -37,7 +37,7 @@ package struct Connector: Sendable {
     ///   - user: The user that the command line, the context or the environment names.
     ///   - ask: Prompts for a login; nil if the user cannot be asked.
     ///   - say: Shows a line of progress to the user.
-    ///   - knock: Makes one request at a URL.
+    ///   - knock: Checks whether a broker at a URL accepts a login.
     package init(
         _ addresses: [BrokerAddress], user: String?, ask: Ask?, say: @escaping @Sendable (String) -> Void,
         knock: @escaping Knock
@@ -46,7 +46,7 @@ package struct Connector: Sendable {
         self.user = user
         self.ask = ask
         self.say = say
-        self.knock = knock
+        self.tryLogin = knock
     }
 
     /// Returns one URL for each address, and the login if the user has typed one.
@@ -55,7 +55,7 @@ package struct Connector: Sendable {
     /// broker.
     ///
     /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any
-    ///   error of `knock` that is not the endpoint's.
+    ///   other error of the login check that is not an `EndpointError`.
     package func find() async throws -> (urls: [String], login: Login?) {
         let givenURLs = addresses.map { $0.urls[0] }
         // There is nothing to find out if the URLs are complete and the user cannot be asked for a login.
@@ -68,14 +68,15 @@ package struct Connector: Sendable {
         return (urls, login)
     }
 
-    /// Returns the first answer to the configured login. If that login has no password, the user is asked for a login,
-    /// which is tried instead and returned as `typedLogin`.
+    /// Tries the configured login at all nodes, and returns the first answer. If no password is configured, this asks
+    /// the user for a login, tries that instead, and returns it as `typedLogin`.
     private func firstAnswerAskingForMissingPassword() async throws -> (answer: Answer?, typedLogin: Login?) {
         do {
             return (try await firstAnswer(login: nil), nil)
         } catch let missing as PasswordMissing {
-            guard let typedLogin = await ask?(missing.user, addresses[0].name) else {
-                throw ask == nil ? missing : EndpointError.unauthorized(addresses[0].name)
+            guard let ask else { throw missing }
+            guard let typedLogin = await ask(missing.user, addresses[0].name) else {
+                throw EndpointError.unauthorized(addresses[0].name)
             }
             return (try await firstAnswer(login: typedLogin), typedLogin)
         }
@@ -129,7 +130,7 @@ package struct Connector: Sendable {
 
     private func attempt(_ url: String, _ login: Login?) async throws -> Answer {
         do {
-            try await knock(url, login)
+            try await tryLogin(url, login)
             return Answer(url: url, error: nil)
         } catch let error as EndpointError {
             return Answer(url: url, error: error)

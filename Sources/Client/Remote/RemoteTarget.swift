@@ -8,7 +8,7 @@ package import WarrenMessages
 import WarrenMonitor
 import WarrenProxy
 
-/// A remote broker: its endpoints with the settings that belong to them.
+/// A remote broker: the management endpoints of its nodes, its AMQP addresses, and the user's settings for it.
 package struct RemoteTarget: Sendable {
     /// A mistake in the user's settings. The description names the option or field that contains it.
     package struct Problem: Error, CustomStringConvertible {
@@ -27,7 +27,6 @@ package struct RemoteTarget: Sendable {
         package var amqpURLs: [String]
         /// The option or context field that `amqpURLs` came from, for error messages.
         package var amqpName: String
-        /// The Prometheus endpoints.
         package var metricsURLs: [String]
         /// The option or context field that `metricsURLs` came from, for error messages.
         package var metricsName: String
@@ -47,7 +46,7 @@ package struct RemoteTarget: Sendable {
         /// The virtual host that the user has chosen; nil for all.
         package var vhost: String?
         package var tunnel: Tunnel?
-        /// Warns the user of a password in a URL.
+        /// Called with a warning for the user if a URL contains a password.
         package var warn: (@Sendable (String) -> Void)?
 
         package init(_ context: Context?, environment: [String: String]) {
@@ -73,7 +72,7 @@ package struct RemoteTarget: Sendable {
             plan.warn = nil
             let endpoint = try RemoteTarget(plan).endpoints[0]
             var failure: (any Error)?
-            do { try await endpoint.knock() } catch { failure = error }
+            do { try await endpoint.checkLogin() } catch { failure = error }
             await endpoint.shutdown()
             if let failure { throw failure }
         }
@@ -84,7 +83,6 @@ package struct RemoteTarget: Sendable {
     package let vhost: String?
     package let lock: Lock
     package let tunnel: Tunnel?
-    /// The AMQP addresses through which messages are moved.
     package let amqp: AMQPAddresses
 
     /// Creates the endpoints. Nothing is sent yet.
@@ -131,8 +129,8 @@ package struct RemoteTarget: Sendable {
         }
     }
 
-    /// Opens a context while the console is on the screen. The options of the command line, `WARREN_USER` and
-    /// `WARREN_PASSWORD` are not used: they were meant for the broker that the console started on.
+    /// Opens a context while the console is on the screen. This ignores the command line's options and the variables
+    /// `WARREN_USER` and `WARREN_PASSWORD`, because they were meant for the broker that the console started on.
     package init(opening context: Context, login: Login? = nil) async throws {
         var plan = Plan(context, environment: [:])
         plan.login = login
@@ -159,7 +157,7 @@ package struct RemoteTarget: Sendable {
     /// Why a command must not change the broker; nil if it may. `unlock` lists the names given with `--unlock`.
     package func refusal(unlock: [String]) -> String? {
         if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
-        // A command never opens the lock for a period, so any time gives the same answer.
+        // Only the console unlocks a broker for a limited time. For a command, the time passed here does not matter.
         guard lock.isClosed(at: .zero), !unlock.contains(lock.name) else { return nil }
         return "\(lock.name) is locked; add --unlock \(lock.name)"
     }
@@ -206,7 +204,7 @@ extension RemoteEndpoint {
     /// Returns as soon as the broker has accepted the login.
     ///
     /// While a node is unresponsive, RabbitMQ takes a minute to send the overview, so a cheaper request runs beside it.
-    fileprivate func knock() async throws {
+    fileprivate func checkLogin() async throws {
         try await withThrowingTaskGroup(of: Bool.self) { group in
             defer { group.cancelAll() }
             group.addTask {

@@ -9,10 +9,10 @@ import WarrenProxy
 
 /// Where the Prometheus endpoints of a broker's nodes are.
 package struct MetricsAddresses: Hashable, Sendable {
-    /// The addresses are taken from the listeners that the broker reports.
+    /// The default setting, which takes the addresses from the listeners that the broker reports.
     package static let listeners = MetricsAddresses(named: [], isOff: false)
 
-    /// The port of the plugin `rabbitmq_prometheus`.
+    /// The default port of the plugin `rabbitmq_prometheus`.
     private static let defaultPort = 15_692
     /// The maximum number of nodes whose metrics are requested.
     private static let maxNodes = 64
@@ -24,8 +24,8 @@ package struct MetricsAddresses: Hashable, Sendable {
 }
 
 extension MetricsAddresses {
-    /// One URL for each node, such as `http://mq-a:15692`, with or without `/metrics`; or the single word `off`.
-    /// An empty list means ``listeners``.
+    /// Parses the user's setting: one URL for each node, such as `http://mq-a:15692`, with or without `/metrics`, or
+    /// the single word `off`. An empty list means that the addresses are taken from the broker's listeners.
     /// - Throws: ``ConfigurationError/notAMetricsAddress``.
     package init(_ texts: [String]) throws(ConfigurationError) {
         isOff = texts == ["off"]
@@ -105,8 +105,9 @@ extension Listener {
         let boundAddress = ipAddress.flatMap { wildcards.contains($0) ? nil : $0 }
         let hostInNodeName = node?.split(separator: "@").last.map(String.init)
         // Skip loopback addresses of a remote broker, because they would lead to this machine instead.
+        let isBrokerLocal = management.hostName.isLoopback
         return [boundAddress, hostInNodeName].compactMap { $0.map(HostName.init) }
-            .filter { management.hostName.isLoopback || !$0.isLoopback }.map(\.inURL)
+            .filter { isBrokerLocal || !$0.isLoopback }.map(\.inURL)
     }
 }
 

@@ -20,7 +20,7 @@ struct MetricsReader {
     /// 255 bytes and every byte is escaped.
     private static let maxLineLength = 2_048
 
-    /// The node that the reply names as its own; LavinMQ names none.
+    /// The name of the node that sent the reply, from `rabbitmq_identity_info`. LavinMQ does not report it.
     private(set) var node: String?
     /// Why the counts cannot be used; nil if they can.
     private(set) var problem: String?
@@ -29,7 +29,7 @@ struct MetricsReader {
     /// The Raft term of each quorum queue that has a member on the node.
     private(set) var terms: [QueueID: Int] = [:]
 
-    /// The write-ahead log of the quorum queues.
+    /// The size of the write-ahead log that the node's quorum queues share; nil if the reply does not report it.
     var writeAheadLog: WriteAheadLog? { logSize.map { WriteAheadLog(size: $0, maxSize: maxLogSize) } }
     private var logSize: Int?
     private var maxLogSize: Int?
@@ -101,13 +101,13 @@ struct MetricsReader {
     /// Records one line of the reply. Lines of metrics that the console does not use are ignored.
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
-            guard let (metric, labels) = Self.metric(rest) else { return }
+            guard let (metric, labels) = Self.parseMetricName(rest) else { return }
             // An overlong line may have been truncated, so it is reported as unreadable.
             guard line.count <= Self.maxLineLength else { return record(metric, nil) }
             record(metric, hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
             // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
-            guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
+            guard let (metric, labels) = Self.parseMetricName(rest), metric != .total else { return }
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
         } else if let text = line.after("rabbitmq_detailed_raft_term{")
             ?? line.after("rabbitmq_detailed_raft_term_total{"),
@@ -139,7 +139,7 @@ struct MetricsReader {
 
     /// Identifies a queue metric from a line without its `…_detailed_queue_` prefix. Returns the metric and the text
     /// after its opening brace; nil for a metric that is not used.
-    private static func metric(_ text: Bytes) -> (Metric, labels: Bytes)? {
+    private static func parseMetricName(_ text: Bytes) -> (Metric, labels: Bytes)? {
         if let labels = text.after("messages_ready{") { return (.ready, labels) }
         if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
         if let labels = text.after("messages{") { return (.total, labels) }
@@ -181,9 +181,9 @@ struct MetricsReader {
         }
     }
 
-    /// The index of a queue in `entries`, where it is added if it is new; nil if its vhost is not allowed or there is
-    /// no room. To avoid a lookup for each line, this first tries the vhost of the last line and the queue at
-    /// `expectedIndex`.
+    /// Returns the index of a queue in `entries`, and adds the queue if it is new. Returns nil if its vhost is not
+    /// allowed or there is no room. Every metric lists the queues in the same order, so this first tries the entry
+    /// after the previous line's (`expectedIndex`), which usually saves a dictionary lookup.
     private mutating func findOrAddEntry(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
@@ -256,13 +256,14 @@ private struct Value {
     }
 }
 
-/// The labels of a line that the reader needs, and the line's value.
+/// One parsed line of Prometheus metrics: its value, and those of its labels that ``MetricsReader`` uses.
 private struct Labels {
     var vhost, queue, type, membership, node, raftSystem: Value?
     /// The line's value; nil if it is not a plausible count.
     var count: Int?
 
-    /// The value if the line is about the Raft system of quorum queues; nil for others, such as the metadata store's.
+    /// The line's value if its `ra_system` label is `quorum_queues`. Nil for other Raft systems, such as the metadata
+    /// store's.
     var countOfQuorumQueues: Int? { raftSystem?.equals("quorum_queues") == true ? count : nil }
 
     /// Parses the part of a line after its opening brace, `name="value",…} number`; nil if it has another form.
@@ -270,7 +271,7 @@ private struct Labels {
         var rest = text
         while rest.first != UInt8(ascii: "}") {
             guard let equalsSign = rest.firstPosition(of: "="), let afterQuote = rest.from(equalsSign).after("=\""),
-                let value = Self.value(afterQuote)
+                let value = Self.parseValue(afterQuote)
             else { return nil }
             if rest.after("vhost=") != nil {
                 vhost = value
@@ -289,40 +290,38 @@ private struct Labels {
             rest = afterQuote.from(value.bytes.count + 1)
             rest = rest.after(",") ?? rest
         }
-        count = Self.count(rest.from(1))
+        count = Self.parseCount(rest.from(1))
     }
 
     /// Parses `vhost="…",queue="…"} number` from RabbitMQ 3.10. Names are not escaped and may contain quotation marks,
     /// so the vhost ends at the first `",queue="` and the queue at the last `"} `.
     init?(vhostFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\",queue=\""
-        guard let rest = text.after("vhost=\""), let closingQuote = rest.lastPosition(of: "\"} "),
-            let separatorStart = (0..<closingQuote).first(where: {
-                rest.before(closingQuote).from($0).after(separator) != nil
-            })
-        else { return nil }
-        vhost = Value(bytes: rest.before(separatorStart))
-        queue = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
+        guard let rest = text.after("vhost=\""), let closingQuote = rest.lastPosition(of: "\"} ") else { return nil }
+        let bothNames = rest.before(closingQuote)
+        guard let separatorStart = bothNames.firstPosition(ofText: separator) else { return nil }
+        vhost = Value(bytes: bothNames.before(separatorStart))
+        queue = Value(bytes: bothNames.from(separatorStart + separator.utf8CodeUnitCount))
         let afterClosingBrace = closingQuote + 2
-        count = Self.count(rest.from(afterClosingBrace))
+        count = Self.parseCount(rest.from(afterClosingBrace))
     }
 
     /// Parses `queue="…", vhost="…"} number` from LavinMQ 2.9. Names are not escaped and may contain quotation marks,
     /// so the queue ends at the last `", vhost="` and the vhost at the last `"} `.
     init?(queueFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\", vhost=\""
-        guard let rest = text.after("queue=\""), let closingQuote = rest.lastPosition(of: "\"} "),
-            let separatorStart = rest.before(closingQuote).lastPosition(of: separator)
-        else { return nil }
-        queue = Value(bytes: rest.before(separatorStart))
-        vhost = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
+        guard let rest = text.after("queue=\""), let closingQuote = rest.lastPosition(of: "\"} ") else { return nil }
+        let bothNames = rest.before(closingQuote)
+        guard let separatorStart = bothNames.lastPosition(of: separator) else { return nil }
+        queue = Value(bytes: bothNames.before(separatorStart))
+        vhost = Value(bytes: bothNames.from(separatorStart + separator.utf8CodeUnitCount))
         let afterClosingBrace = closingQuote + 2
-        count = Self.count(rest.from(afterClosingBrace))
+        count = Self.parseCount(rest.from(afterClosingBrace))
     }
 
     /// Reads a label's value up to its closing quotation mark. Returns nil for an unknown escape sequence, which shows
     /// that the broker does not escape names, so unescaping would produce a wrong name.
-    private static func value(_ text: UnsafeRawBufferPointer) -> Value? {
+    private static func parseValue(_ text: UnsafeRawBufferPointer) -> Value? {
         guard let end = text.firstPosition(of: "\"") else { return nil }
         if text.before(end).firstPosition(of: "\\") == nil { return Value(bytes: text.before(end)) }
         var index = 0
@@ -339,16 +338,16 @@ private struct Labels {
 
     /// Parses the number after the space that follows the labels, and ignores a timestamp after it. Returns nil unless
     /// it is a whole number in the range of a count.
-    private static func count(_ text: UnsafeRawBufferPointer) -> Int? {
+    private static func parseCount(_ text: UnsafeRawBufferPointer) -> Int? {
         guard let rest = text.after(" ") else { return nil }
         let word = String(decoding: rest.before(rest.firstPosition(of: " ") ?? rest.count), as: UTF8.self)
-        return QueueCounts.count(Int(word) ?? Double(word).flatMap { Int(exactly: $0) })
+        return QueueCounts.validCount(Int(word) ?? Double(word).flatMap { Int(exactly: $0) })
     }
 }
 
 extension QueueCounts {
-    /// Returns a number that a broker has sent, or nil if it cannot be a count.
-    static func count(_ number: Int?) -> Int? { number.flatMap { (0...maxCount).contains($0) ? $0 : nil } }
+    /// Returns a number that a broker has sent, or nil if it is negative or implausibly large.
+    static func validCount(_ number: Int?) -> Int? { number.flatMap { (0...maxCount).contains($0) ? $0 : nil } }
 }
 
 extension UnsafeRawBufferPointer {
@@ -360,6 +359,8 @@ extension UnsafeRawBufferPointer {
         guard let start = baseAddress, let found = memchr(start, Int32(letter.value), count) else { return nil }
         return UnsafeRawPointer(found) - start
     }
+
+    fileprivate func firstPosition(ofText text: StaticString) -> Int? { indices.first { from($0).after(text) != nil } }
 
     fileprivate func lastPosition(of text: StaticString) -> Int? { indices.last { from($0).after(text) != nil } }
 

@@ -21,20 +21,19 @@ final class MetricsScraper: Sendable {
         var reason: String
     }
 
-    /// How long a node that failed slowly is skipped before it is tried again, so that it does not delay every refresh.
+    /// How long a node is skipped after a request to it took long to fail, so that it does not delay every refresh.
     private static let retryWait: Duration = .seconds(30)
-    /// The longest time that a failed request may take for its node to be retried at the next refresh. Such a quick
-    /// failure does not delay the refresh.
+    /// A request that fails within this time hardly delays a refresh, so its node is tried again at the next one.
     private static let quickFailure: Duration = .seconds(1)
     /// The size limit is high because the metrics of 100,000 queues take 50 MB. They are parsed as they arrive.
     private static let limits = RemoteLimits(
         connectTimeout: .seconds(2), requestTimeout: .seconds(15), maxReplySize: 1 << 30)
 
-    /// What the last request to a target has left for the next one.
+    /// The outcome of the last request for a node's metrics, which decides how the next request is made.
     private enum Link {
         /// The target answered on this transport, so it is used again.
         case open(HTTPTransport)
-        /// The target failed slowly, so it is skipped for ``retryWait``.
+        /// The request took long to fail, so the target is skipped for ``retryWait``.
         case silent(Failure, since: ContinuousClock.Instant)
     }
 
@@ -58,7 +57,7 @@ final class MetricsScraper: Sendable {
         self.proxies = proxies
     }
 
-    /// Closes and forgets the links to all targets except these.
+    /// Closes the connections to all metrics targets except `targets`, and forgets their earlier failures.
     func close(except targets: [MetricsAddresses.Target] = []) {
         links.withLock { links in
             // order-free: each link is closed by itself.
@@ -69,8 +68,8 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// Counts the queues of `vhosts` on all nodes of the overview's cluster. With `vhost`, the nodes report only that
-    /// one, which saves them work.
+    /// Reads the message counts of the queues in `vhosts` from all nodes of the overview's cluster. If `vhost` is
+    /// given, the nodes are asked for only that vhost, which saves them work.
     ///
     /// - Throws: If no node answers.
     func census(_ overview: Overview, vhosts: Set<ExactName>, only vhost: String?) async throws(Failure) -> QueueCounts
@@ -95,12 +94,12 @@ final class MetricsScraper: Sendable {
             }
         }
         guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
-        // A user who cannot see the listeners knows no nodes, so the failed addresses are reported instead.
+        // `nodes` is empty if the user may not see the listeners. The failed addresses are then reported instead.
         return QueueCounts(readings, missing: nodes.isEmpty ? missing : missingNodes(of: nodes, readings, missing))
     }
 
-    /// Reads the metrics of the given nodes, and leaves out those that fail. A configured address may belong to any
-    /// node, so it is queried too, unless an earlier reply showed that it belongs to a node that is not in `nodes`.
+    /// Reads the metrics of the given nodes, and leaves out those that fail. The node behind an address that the user
+    /// configured is unknown until it has answered once, so such an address is queried too.
     func readings(
         _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
     ) async -> [NodeMetrics] {
@@ -154,8 +153,8 @@ final class MetricsScraper: Sendable {
     private func missingNodes(
         of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
     ) -> [QueueCounts.Missing] {
-        let fallbackReason =
-            addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL points to it"
+        let configuredAddressReason = failures.first?.reason ?? "no URL points to it"
+        let fallbackReason = addresses.named.isEmpty ? "it has no Prometheus listener" : configuredAddressReason
         let silentNodes = nodes.filter { node in !readings.contains { $0.node == node } }
         return silentNodes.map { node in
             failures.first { $0.node == node } ?? .init(node: node, reason: fallbackReason)
@@ -163,8 +162,8 @@ final class MetricsScraper: Sendable {
     }
 
     /// Reads one target's metrics from the address that worked last time, or else from the first of its URLs at which
-    /// the right node answers. If the target names no node, any of `nodes` may answer. A target that recently failed
-    /// slowly is not asked, and its last failure is returned.
+    /// the right node answers. If the target names no node, any of `nodes` may answer. After a request that took long
+    /// to fail, the target is skipped for ``retryWait``, and that failure is returned again.
     private func scrape(
         _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
     ) async -> Result<NodeMetrics, Failure> {
@@ -284,24 +283,25 @@ extension QueueCounts {
 }
 
 extension QueueCounts.Entry {
-    /// Merges another node's entry for the same queue. The entry with the higher weight is kept, and gets the other's
-    /// delivery counters added, because each node counts only the deliveries to its own clients.
+    /// Merges another node's entry for the same queue. The more authoritative of the two entries is kept. Their
+    /// delivery counters are added up, because each node counts only the deliveries to its own clients.
     fileprivate mutating func merge(_ other: Self) {
-        var lighterEntry = other
-        if other.weight > weight { swap(&self, &lighterEntry) }
-        guard let otherDelivered = lighterEntry.delivered else { return }
+        var discardedEntry = other
+        if other.authority > authority { swap(&self, &discardedEntry) }
+        guard let otherDelivered = discardedEntry.delivered else { return }
         delivered = (delivered ?? 0) &+ otherDelivered
-        settled = (settled ?? 0) &+ (lighterEntry.settled ?? 0)
+        settled = (settled ?? 0) &+ (discardedEntry.settled ?? 0)
     }
 
     /// The rank of this entry among those of other nodes for the same queue. The highest rank wins. A leader ranks
     /// above a follower. RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid
     /// understating what a purge would delete.
-    fileprivate var weight: Int {
-        let followerWeight = -2
-        let unknownCountWeight = -1
-        guard node != nil else { return followerWeight }
-        return (ready ?? unknownCountWeight) + (unacknowledged ?? 0)
+    fileprivate var authority: Int {
+        let followerRank = -2
+        let unknownCountRank = -1
+        let isFromFollower = node == nil
+        if isFromFollower { return followerRank }
+        return (ready ?? unknownCountRank) + (unacknowledged ?? 0)
     }
 }
 
