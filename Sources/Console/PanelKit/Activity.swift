@@ -13,7 +13,7 @@ package struct Activity {
     /// Its progress, for the line above the status message; nil to show none.
     package let line: String?
     package let onSwitch: OnSwitch
-    /// The effects that stop the work.
+    /// The effects that the console applies to stop the work, for example when the user presses the stop key.
     package let stop: [PanelEffect]
 
     package init(line: String?, onSwitch: OnSwitch, stop: [PanelEffect]) {

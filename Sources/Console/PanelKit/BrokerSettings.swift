@@ -6,7 +6,7 @@ package struct BrokerSettings: Sendable {
     /// Whether the broker runs in this process. Unlike the monitor's data, this is known even while the broker does not
     /// answer.
     package var isEmbedded = false
-    /// The name of this broker among ``contexts``.
+    /// The entry of ``contexts`` that describes this broker.
     package var context: ContextLabel?
     /// The brokers that the console can switch to, this one included.
     package var contexts: [ContextLabel] = []

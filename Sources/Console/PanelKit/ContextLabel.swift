@@ -14,16 +14,14 @@ package struct ContextLabel: Hashable, Sendable {
     /// Whether this context comes from the configuration file. If not, it is the embedded broker or the one that was
     /// given on the command line.
     package var isConfigured = false
-    /// Whether the configuration makes this context read-only.
     package var isReadOnly = false
     /// The user that the configuration names.
     package var user: String?
-    /// Whether it logs in with a token, so that no password can help.
+    /// Whether the context logs in with a token. If so, a refused login does not lead to a password prompt.
     var hasToken = false
     /// Name patterns for the queues that are expected to drop messages, so their losses are not reported as problems.
     package var lossyQueues: [String] = []
 
-    /// The label of a context of the configuration.
     package init(_ context: Context) {
         name = context.name
         address = context.urls.first ?? ""
@@ -72,8 +70,8 @@ extension PanelContext {
 }
 
 extension EndpointError {
-    /// Whether no login took place or the broker refused it. The former happens if the password or token could not be
-    /// read, or if the tunnel could not be opened.
+    /// Whether the console could not log in: the password or token could not be read, the tunnel could not be opened,
+    /// or the broker refused the credentials.
     package var isAboutLogin: Bool {
         switch self {
         case .notBegun, .passwordMissing, .tunnelFailed, .unauthorized: true

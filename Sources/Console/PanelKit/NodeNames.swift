@@ -16,6 +16,5 @@ package struct NodeNames: Hashable, Sendable {
 }
 
 extension PanelContext {
-    /// The full and short names of the nodes.
     package var nodeNames: NodeNames { NodeNames(monitor.cluster.nodes.map(\.name)) }
 }

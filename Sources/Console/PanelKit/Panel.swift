@@ -63,7 +63,8 @@ package protocol Panel: Sendable {
 
     // MARK: Drawing
 
-    /// What the help says about the parts of its screen, besides the columns of a list.
+    /// The help's explanations of the parts of this panel. The columns of a list are explained without being included
+    /// here.
     static var legend: [(part: String, meaning: String)] { get }
 
     /// Draws the panel, or the object that is open in it. The whole canvas is the panel's, and may have any size.
@@ -106,7 +107,6 @@ extension BackgroundPanel {
     package static func activity(_ state: any PanelContext) -> Activity? { nil }
 }
 
-/// What a panel is called.
 package struct PanelTitle: Sendable {
     package let tab: String
     /// The key that opens the panel. A panel without a key has no tab, and is opened from the menu of panels.

@@ -11,9 +11,9 @@ package protocol PanelContext: Sendable {
 
     /// The broker's data that the screen shows. While the user views the past, this is an earlier state.
     @_borrowed var monitor: MonitorState { get }
-    /// The newest state of the monitor, also while the screen shows an earlier one.
+    /// The newest state of the monitor, even while the screen shows an earlier one.
     var liveMonitor: MonitorState { get }
-    /// The problems of the state on the screen.
+    /// The problems that the diagnosis has found in ``monitor``.
     @_borrowed var problems: ShownProblems { get }
     /// Decides which problems are muted.
     var muting: Muting { get }
@@ -72,8 +72,8 @@ package protocol PanelContext: Sendable {
     subscript(panel: PanelID) -> ObjectList { get }
     /// The state that the panel of this type keeps for itself.
     subscript<Own: Panel>(type: Own.Type) -> Own { get }
-    /// A copy of the console in which one panel has a different state, such as the state that the panel is about to
-    /// return.
+    /// A copy of this context in which `panel` replaces the stored state of that panel. With it, a panel can use state
+    /// that it has changed but that the console has not stored yet.
     func with(_ panel: some Panel) -> any PanelContext
 
     /// The axis of a chart that ends at ``viewedAt``, with marks for events. If `subject` names an object, only that
@@ -81,7 +81,7 @@ package protocol PanelContext: Sendable {
     func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis
     /// The table that draws the rows of a list.
     func table(of list: ObjectList) -> Table<ObjectRow>
-    /// The shortest name of an action's first key, or else its command.
+    /// How a hint names an action: by its first key, such as `^d`, or by its command if no key is bound to it.
     func keyName(of action: Action) -> String
     func keyName(opening panel: PanelID) -> String
     /// Why an action cannot be done now on the selected object; nil if it can.
@@ -126,7 +126,8 @@ extension PanelContext {
     /// The rows of the open list that are marked.
     package var markedRows: [ObjectRow] { list.rows.filter { list.marks.contains($0.ref) } }
 
-    /// The layout of the open list. While the user types a filter, the list keeps the height of all loaded rows.
+    /// The layout of the open list. While the user types a filter, the list stays as tall as it would be without the
+    /// filter.
     package var listLayout: ListLayout {
         let keepsHeight = typedFilter != nil && !list.rows.isEmpty
         let loadedCount = keepsHeight ? list.listing?.scope(self)?.loaded : nil

@@ -65,7 +65,7 @@ package enum PanelEffect: Sendable {
     case edit([UInt8], isJSON: Bool)
     /// Changes the muted problems of this broker.
     case mute(@Sendable (inout Mutes) -> Void)
-    /// A context was added to the configuration.
+    /// Adds a context that was just saved in the configuration to the console's list of contexts.
     case addContext(ContextLabel)
 
     package static func note(_ text: String) -> Self { .status(.note(text)) }

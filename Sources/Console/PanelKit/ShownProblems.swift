@@ -9,7 +9,8 @@ package struct ShownProblems: Sendable {
     /// The alarms other than "broker unreachable". `causeRefs` identifies their rows in the Diagnosis panel.
     package let causes: [Verdict.Line]
     package let causeRefs: [ObjectRef]
-    /// Every problem, keyed by its row in the Diagnosis panel. Each effect of a problem has a row of its own.
+    /// Every problem, keyed by its row in the Diagnosis panel. A problem that is caused by another one has its own row
+    /// too.
     package private(set) var lines: [ObjectRef: Verdict.Line] = [:]
     /// The problems that are not muted, keyed by each object that they affect.
     private var problemsByRow: [ObjectRef: [Problem]] = [:]
@@ -41,7 +42,7 @@ package struct ShownProblems: Sendable {
         return subjects.compactMap(\.ref) + streams + Array(clients)
     }
 
-    /// The problems of an object that are not muted, with causes before their effects.
+    /// An object's unmuted problems. A problem comes before those that it causes.
     package subscript(ref: ObjectRef) -> [Problem] { problemsByRow.isEmpty ? [] : problemsByRow[ref] ?? [] }
 }
 

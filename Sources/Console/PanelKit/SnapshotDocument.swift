@@ -3,7 +3,7 @@ package import WarrenMonitor
 
 /// What `warren snapshot --format json` prints: what the panel shows, in the field names of RabbitMQ's HTTP API.
 package struct SnapshotDocument: Encodable {
-    /// A part of any type.
+    /// The value of one top-level JSON key. It erases the value's type, so that a dictionary can hold all of them.
     private struct Part: Encodable {
         let value: any Encodable
 
@@ -11,7 +11,7 @@ package struct SnapshotDocument: Encodable {
     }
 
     private var parts: [String: Part] = [:]
-    /// The reason for each part that is missing or incomplete.
+    /// For each top-level key whose data is missing or incomplete, the reason why.
     private(set) var missing: [String: String]?
 
     /// Creates a document with the data that a panel shows.
@@ -25,10 +25,9 @@ package struct SnapshotDocument: Encodable {
         add("missing", missing)
     }
 
-    /// Writes the parts by their names.
     package func encode(to encoder: any Encoder) throws { try parts.encode(to: encoder) }
 
-    /// Adds a part; nil adds nothing.
+    /// Adds a top-level key to the JSON, unless `value` is nil.
     package mutating func add<Value: Encodable>(_ name: String, _ value: Value?) {
         if let value { parts[name] = Part(value: value) }
     }

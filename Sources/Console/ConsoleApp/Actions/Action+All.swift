@@ -9,7 +9,7 @@ extension Action {
 
     static func named(_ name: String) -> Action? { all.first { $0.name == name } }
 
-    /// The action that opens a panel.
+    /// The action that opens a panel. If the panel is a list, its command may also name an object: `:queues NAME`.
     static func show(_ panel: PanelID) -> Action {
         Action(
             name: panel.name, defaultKeys: panel.key.map { [$0] } ?? [], label: panel.name,

@@ -44,7 +44,8 @@ extension ConsoleState {
         case .undo: askUndo()
         case .stopMove: return stopActivity()
         case .pause:
-            // One key toggles a replay, and also either returns from the past to live data or toggles the polling.
+            // In a replay, the key pauses or resumes the playback. If the screen shows an earlier state, the key
+            // returns to live data. Otherwise it pauses or resumes the polling.
             playback?.isPlaying.toggle()
             let wasShowingPast = leavePast()
             return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]

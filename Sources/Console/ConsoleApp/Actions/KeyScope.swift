@@ -8,7 +8,7 @@ enum KeyScope: Hashable, Sendable {
     /// The detail view of one object in a panel's list.
     case detail(PanelID)
 
-    /// Every place, in the order of the panels.
+    /// Every panel, each followed by its detail view if it has one.
     static let all = PanelID.allCases.flatMap { panel -> [KeyScope] in
         panel.listing == nil ? [.panel(panel)] : [.panel(panel), .detail(panel)]
     }
@@ -20,7 +20,6 @@ enum KeyScope: Hashable, Sendable {
     /// The actions that are offered here, in the order in which the help lists them.
     var actions: [Action] { Self.actionsByPlace[self] ?? [] }
 
-    /// Whether an action applies here.
     func offers(_ action: Action) -> Bool { actions.contains(action) }
 
     /// The name of this place in the help and in error messages, such as "Queues" or "One queue".
@@ -47,7 +46,8 @@ enum KeyScope: Hashable, Sendable {
         }
     }
 
-    /// Whether a common action applies here. An action that panels must list themselves is left to ``panelActions``.
+    /// Whether a common action applies here. False for an action that only some panels offer, because those panels
+    /// already include it in ``panelActions``.
     private func isInScope(_ action: Action) -> Bool {
         switch action.scope {
         case .panelsThatNameIt: false

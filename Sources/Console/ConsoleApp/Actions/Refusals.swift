@@ -22,13 +22,16 @@ extension ConsoleState {
     /// Why an action cannot be done now on the selected object; `nil` if it can.
     package func refusal(of action: Action) -> String? {
         if let reason = refusalInAnyPanel(of: action) { return reason }
-        if let reason = panel.type.refusal(of: action.substitute(self) ?? action, self) { return reason }
+        // For some selected objects, another action runs in place of this one.
+        let actionToRun = action.substitute(self) ?? action
+        if let reason = panel.type.refusal(of: actionToRun, self) { return reason }
         return keyScope.offers(action) ? nil : "not available in \(keyScope.title)"
     }
 
     /// Like ``refusal(of:)``, but without the checks that depend on the current panel. A command that names its object
     /// needs only these checks, because it works in every panel.
     package func refusalInAnyPanel(of action: Action) -> String? {
+        // For some selected objects, another action runs in place of this one.
         let action = action.substitute(self) ?? action
         if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }
         if action.isDangerous, past.shownTime != nil {

@@ -10,7 +10,6 @@ struct BulkRun: Sendable {
     let total: Int
     /// The undo that the run carries out; nil if it is not an undo.
     let undo: Undo?
-    /// The changes not sent yet.
     var waiting: ArraySlice<Mutation>
     /// The change that was sent last. Results of other changes do not belong to this run.
     var sent: Mutation?
@@ -20,7 +19,7 @@ struct BulkRun: Sendable {
     var removed = 0
     var failed = 0
     var firstError: String?
-    /// What became of the messages that were saved or restored.
+    /// The combined tally of the changes that saved or restored messages, with the order of the last such change.
     private var moved: (tally: MoveTally, order: MoveOrder)?
     /// The number of changes that are not sent because the run was stopped.
     private var dropped = 0
@@ -67,10 +66,10 @@ struct BulkRun: Sendable {
     /// Records a change that failed, and stops the run if the remaining changes should not be sent.
     private mutating func recordError(_ error: EndpointError) {
         recordFailure(error.message)
-        // Each further change would wait just as long, and the broker might still apply it at any later time.
+        // The broker did not answer. Further changes would time out too, and might still be applied at any later time.
         if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-        // An undo restores its object in its first step, and any messages in a job. If such a step fails, stop, because
-        // the later steps depend on it.
+        // An undo recreates its object in the first change, and restores any messages in a long-running one (a job). If
+        // either of these fails, stop, because the later changes depend on it.
         let isRestoringStep = done == 1 || sent?.job != nil
         if undo != nil, isRestoringStep {
             isRestored = false

@@ -73,7 +73,8 @@ extension ConfirmDialog: ConsoleDialog {
 
     /// The request to type the object's name, and the field for it; empty if the name is not required.
     private func typedNameLines(width: Int) -> [DialogLine] {
-        guard focusOrder.contains(.name) else { return [] }
+        let isNameRequired = focusOrder.contains(.name)
+        guard isNameRequired else { return [] }
         let words = mutation.words
         let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
         let request = typingReason == .always ? "Type" : "\(reason): type"
@@ -97,7 +98,8 @@ extension ConfirmDialog: ConsoleDialog {
     private var buttonLine: DialogLine {
         let words = mutation.words
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
-        if focusOrder.contains(.confirm) {
+        let hasConfirmButton = focusOrder.contains(.confirm)
+        if hasConfirmButton {
             let label = words.button ?? words.verb.capitalizedFirst
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }
@@ -106,7 +108,7 @@ extension ConfirmDialog: ConsoleDialog {
 }
 
 extension ConsoleState {
-    /// The line of a dialog that names the AMQP address; none if the address is unknown.
+    /// A dialog line that shows the broker's AMQP address. The array is empty if the address is unknown.
     var amqpAddressLines: [DialogLine] {
         guard let address = settings.amqpAddress(monitor.endpoint, monitor.overview.value) else { return [] }
         return [.text("over AMQP at \(address)", .dim)]

@@ -41,8 +41,8 @@ extension ConsoleState {
         guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
         // A running probe can always be stopped.
         if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
-        // Changes that write no metadata need no majority, except on Warren, whose nodes serve no requests at all in a
-        // minority.
+        // A change that writes no metadata needs no majority on RabbitMQ. On Warren it does, because nodes in a
+        // minority serve no requests at all.
         if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
         return missingMajority
     }

@@ -36,9 +36,9 @@ extension ConsoleState {
         return [.reread(ticket, mutation)]
     }
 
-    /// Whether the confirmation dialog can be skipped, because the form's preview has shown the same facts for long
-    /// enough to be read. If the change may delete messages, the user must also have pressed Enter on the submit button
-    /// rather than in a field.
+    /// Whether the confirmation dialog can be skipped, because the form has already shown the change's consequences for
+    /// long enough to read them. If the change may delete messages, the user must also have pressed Enter on the submit
+    /// button rather than in a field.
     func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt
@@ -49,7 +49,8 @@ extension ConsoleState {
         guard wasShownLongEnough else { return false }
         // An unknown number of lost messages (nil) also counts as a possible deletion.
         let mayDelete = radius.lostMessages != 0 || radius.effects.lostMessages > 0
-        return form.focus == form.submit || !mayDelete
+        let isSubmitButtonFocused = form.focus == form.submit
+        return isSubmitButtonFocused || !mayDelete
     }
 
     /// The lines above the fields of a form: its summary, followed by what submitting it would do.

@@ -7,7 +7,7 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension StatusMessage {
-    /// The message for moves whose process was killed before they finished.
+    /// A warning about message moves that an earlier run of the console left unfinished, because it was killed.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
         let maxDestinationWidth = 40
         let warnings = moves.map { move in
@@ -16,7 +16,6 @@ extension StatusMessage {
         return StatusMessage(outcome: .failed, text: warnings.joined(separator: "; "))
     }
 
-    /// The message while a change is in progress.
     static func pending(_ mutation: Mutation) -> StatusMessage {
         StatusMessage(outcome: .pending, text: "\(mutation.words.inProgress) \(mutation.words.title) …")
     }
@@ -37,6 +36,7 @@ extension StatusMessage {
         case .success(.published(routed: false)):
             return StatusMessage(outcome: .failed, text: "\(what): unroutable, the message was dropped")
         case .success(.moved(let tally, let order)):
+            // A change may first move the messages out of a queue, and delete the queue only if that succeeds.
             let isQueueDeleted = mutation.removes != nil && tally.problem == nil
             return StatusMessage(
                 outcome: isQueueDeleted ? .accepted : tally.outcome,

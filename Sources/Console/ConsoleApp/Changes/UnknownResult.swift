@@ -16,8 +16,8 @@ struct UnknownResult: Sendable {
 
     let mutation: Mutation
     let since: Duration
-    /// When to check next whether the change was applied. Nil while a check is in flight, and if the change has no
-    /// ``Mutation/evidence`` to check for.
+    /// When to check next whether the change was applied. Nil while a check is in flight, and if the change leaves
+    /// nothing on the broker that could be checked (``Mutation/evidence``).
     var nextCheck: Duration?
     /// The time since which every check has found that the change was not applied.
     var absentSince: Duration?
@@ -32,13 +32,13 @@ struct UnknownResult: Sendable {
 
     /// Schedules the next check, and keeps track of how long the change has been missing without interruption.
     fileprivate mutating func recordCheck(isAbsent: Bool, at now: Duration) {
-        absentSince = isAbsent ? absentSince ?? now : nil
+        absentSince = isAbsent ? (absentSince ?? now) : nil
         nextCheck = now + Self.checkInterval
     }
 }
 
 extension ConsoleState {
-    /// The line that every panel shows while a result is unknown.
+    /// The notice that every panel shows while it is unknown whether the broker has applied a change.
     var unknownResultLine: String? {
         guard let first = unknownResults.first else { return nil }
         let more = unknownResults.count > 1 ? " (and \((unknownResults.count - 1).grouped) more)" : ""

@@ -50,9 +50,8 @@ extension ConsoleState {
             Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint)
         }
         // A very short screen has no line for the progress of a move, so the progress replaces the status message.
-        if ChromeLayout(size).activity == nil, !isSnapshot,
-            let progress = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line
-        {
+        let hasActivityRow = ChromeLayout(size).activity != nil
+        if !hasActivityRow, !isSnapshot, let progress = progressOfMove {
             return [Footnote(TextWidth.cutEnd(progress, size.columns - 2), .title), unknownResultNote].compactMap { $0 }
         }
         let tourNote = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
@@ -63,4 +62,8 @@ extension ConsoleState {
         }
         return [tourNote, status?.footnote, unknownResultNote].compactMap { $0 }
     }
+
+    /// The progress line of a running move. A move is recognised as the work that goes on after a switch to another
+    /// broker.
+    private var progressOfMove: String? { activities.first(where: { $0.lineOnOtherBrokers != nil })?.line }
 }

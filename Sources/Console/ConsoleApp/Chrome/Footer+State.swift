@@ -10,7 +10,8 @@ extension Footer {
             // The hint that confirms a change is placed far from the hints that start one, so that a double click
             // cannot hit both.
             let confirmHints = state.dialog?.preparesChange == true ? hints.filter { $0.key == "y" } : []
-            self.init(left: hints.filter { $0.key != confirmHints.first?.key }, right: confirmHints, width: width)
+            let otherHints = hints.filter { $0.key != confirmHints.first?.key }
+            self.init(left: otherHints, right: confirmHints, width: width)
             return
         }
         func hint(_ action: Action) -> KeyHint { (state.keyName(of: action), action.label) }

@@ -32,7 +32,7 @@ extension Header {
         static let shortest: Brevity = [.addresses, .details, .words, .product, .user]
     }
 
-    /// The minimum age at which the header shows how old the data is, even though the data is still live.
+    /// Once live data is this old, the header shows its age.
     static let oldAge: Duration = .seconds(10)
 
     /// Creates the longest header that fits. It shows the broker on the left, and its problems and the state of the
@@ -78,8 +78,8 @@ extension Header {
         return Piece(text: embeddedName(state, brevity) ?? address, role: .title)
     }
 
-    /// The product name to show in place of the embedded broker's address on a narrow screen, where the address is not
-    /// worth the room. Nil if the address or a context's name is shown.
+    /// On a narrow screen, the header names the embedded broker by its product title instead of its address. Returns
+    /// that title; nil on a wider screen, for any other broker, and for a configured context.
     private static func embeddedName(_ state: ConsoleState, _ brevity: Brevity) -> String? {
         guard state.isEmbedded, state.configuredContext == nil, brevity.contains(.details) else { return nil }
         return state.monitor.capabilities?.productTitle
@@ -100,9 +100,8 @@ extension Header {
                 brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
             return Piece(text: text, role: .warning)
         }
-        guard let broker = monitor.capabilities, embeddedName(state, brevity) == nil, !brevity.contains(.product) else {
-            return nil
-        }
+        let isProductShownAsName = embeddedName(state, brevity) != nil
+        guard let broker = monitor.capabilities, !isProductShownAsName, !brevity.contains(.product) else { return nil }
         return Piece(text: broker.productTitle, role: .dim)
     }
 
@@ -167,7 +166,8 @@ extension Header {
         let countText =
             nodeProblems.allSatisfy { $0.kind == .alarm }
             ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
-        let summary = nodeProblems.count == 1 ? firstProblemText : state.monitor.cluster.absentNodes ?? countText
+        let severalProblemsText = state.monitor.cluster.absentNodes ?? countText
+        let summary = nodeProblems.count == 1 ? firstProblemText : severalProblemsText
         return Piece(text: "\(severity.sign) \(summary)", role: severity.role)
     }
 
@@ -207,6 +207,7 @@ extension Header {
             return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
         }
         if state.monitor.isPaused || state.freshness.isFrozen {
+            // A frozen panel, such as a comparison, is not meant to be refreshed, so the age of its data is left out.
             return Piece(text: "paused" + (state.monitor.isPaused ? ageText : ""), role: .badge, isBadge: true)
         }
         return nil
@@ -215,8 +216,8 @@ extension Header {
     /// The status while the data is being refreshed: "live" or "stale".
     private static func refreshStatus(_ state: ConsoleState, _ brevity: Brevity, ageText: String) -> Piece {
         let (age, isStale) = state.dataAge
-        // Even while the requests for lists hang, the individual nodes keep answering. The Failover panel shows their
-        // answers, so it still counts as live.
+        // While one node is unresponsive, RabbitMQ stalls its lists, but the other nodes still answer direct requests.
+        // Only the Failover panel shows those answers, so it is then the only panel that counts as live.
         let isLive =
             state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
         guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
@@ -232,7 +233,7 @@ extension ConsoleState {
     /// The broker's context, if the configuration names it.
     fileprivate var configuredContext: ContextLabel? { settings.context.flatMap { $0.isConfigured ? $0 : nil } }
 
-    /// The problem of a node in few words: "memory rabbit@mq-1".
+    /// Describes a node's problem in a few words, such as "memory rabbit@mq-1" for a memory alarm.
     fileprivate func shortDescription(of problem: Problem) -> String {
         let name = problem.subject.name
         if problem.kind == .nodeDown, let node = monitor.cluster.nodes.first(where: { $0.name == name }) {
@@ -256,7 +257,7 @@ extension ConsoleState {
     package var problem: String? {
         // The Contexts panel shows a problem and an age in each of its rows, so it needs no overall message.
         if panel == .contexts { return nil }
-        // While the broker's lists are stalled, that is the explanation in every panel except Events.
+        // If the broker's lists are stalled, every panel except Events shows the note that explains why.
         if let note = heldListsNote { return panel == .events ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {

@@ -2,7 +2,7 @@ import WarrenConsoleKit
 import WarrenPanelKit
 import WarrenTerminal
 
-/// A tab in the second line: a key and a title.
+/// One tab in the row below the header. It shows the key that opens a panel, and the panel's title.
 struct Tab {
     /// The action that a click on the tab performs.
     let action: Action
@@ -21,7 +21,8 @@ struct Tab {
         self.isOpen = isOpen
     }
 
-    /// The tabs that fit. The last tab opens the menu of panels, and also represents an open panel that has no key.
+    /// The tabs that fit into `width`. The last tab opens the menu of panels. If the open panel has no tab of its own,
+    /// the last tab shows its title.
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {

@@ -4,17 +4,15 @@ import WarrenReports
 
 /// A command that was typed after `:`.
 enum Command: Hashable, Sendable {
-    /// An action, by its name.
+    /// An action that was typed without an argument, such as `:help`.
     case action(Action)
     /// An action on the object with this name, such as `:purge orders`. It works in every panel.
     case on(Action, name: String)
     /// List only what is in a vhost.
     case vhost(String)
-    /// Switch to the broker of a context.
     case context(String)
-    /// Switch to this theme.
     case theme(String)
-    /// Refresh this often.
+    /// Set the refresh interval, as in `:refresh 5`.
     case interval(Duration)
     /// Unlock the endpoint with this name, so that changes are allowed for a limited time.
     case unlock(String)
@@ -56,12 +54,12 @@ extension Command {
         }
         guard let argumentKind = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
         if case .object = argumentKind, let action { return .on(action, name: argument) }
-        if let command = Command(entry.name, argument) { return command }
+        if let command = Command(named: entry.name, argument: argument) { return command }
         throw CommandError(":\(entry.name) takes \(argumentKind.words), not \(argument).")
     }
 
-    /// The command with a name and an argument; `nil` if the command does not take that argument.
-    private init?(_ name: String, _ argument: String) {
+    /// Parses the argument of the command called `name`; nil if it is not a valid argument for that command.
+    private init?(named name: String, argument: String) {
         switch name {
         case "vhost": self = .vhost(argument)
         case "context": self = .context(argument)

@@ -11,13 +11,13 @@ struct CommandCandidates: CommandCompleting {
     var nodes: [String] = []
     /// The names of the loaded objects of each panel.
     var objects: [PanelID: [String]] = [:]
-    /// The commands that are not offered.
+    /// The commands that open panels which this broker lacks. They are not offered as completions.
     var hidden: [String] = []
 
     func takesArgument(_ name: String) -> Bool { CommandTable.withArgument.contains { $0.name == name } }
 
-    /// The whole lines that a partly typed line can be completed to: command names until a space is typed, and then the
-    /// command with each matching argument.
+    /// Returns the possible completions of a partly typed line, each as a whole line. Until a space is typed, they are
+    /// command names. After that, they are the command followed by each matching argument.
     func completions(of line: String) -> [String] {
         let name = line.prefix { !$0.isWhitespace }
         let isNameFinished = name.endIndex < line.endIndex

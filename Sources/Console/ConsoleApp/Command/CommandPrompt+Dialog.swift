@@ -24,7 +24,8 @@ extension CommandPrompt: ConsoleDialog {
         canvas.fill(Rect(column: 0, row: layout.status, columns: canvas.size.columns, rows: 1), .text)
         let options = cycle?.options ?? state.commandCandidates.completions(of: field.text)
         let offersOtherText = options.count > 1 || options.contains { $0 != field.text }
-        if cycle == nil, let reason = refusal(of: field.text, state) {
+        let isCyclingThroughCompletions = cycle != nil
+        if !isCyclingThroughCompletions, let reason = refusal(of: field.text, state) {
             canvas.put(TextWidth.cutEnd(reason, canvas.size.columns - 2), .dim, column: 1, row: layout.status)
         } else if offersOtherText {
             drawOptions(options, current: cycle?.place, row: layout.status, &canvas)
@@ -48,7 +49,8 @@ extension CommandPrompt: ConsoleDialog {
         return "\(entry.meaning): \(argument.words)"
     }
 
-    /// A completion as it is listed: its argument without the command's name, which is the same in all of them.
+    /// Shortens a completion for the list above the prompt. If it has an argument, the command's name is left out,
+    /// because all completions then share that name.
     private static func shortOption(_ option: String) -> String {
         let maxOptionWidth = 24
         let name = option.prefix { !$0.isWhitespace }

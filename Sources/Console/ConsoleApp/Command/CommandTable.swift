@@ -30,7 +30,6 @@ enum CommandTable {
     }
 
     struct Entry: Hashable, Sendable {
-        /// The name as it is typed.
         var name: String
         /// The kind of argument that the command takes; `nil` for none. The argument is optional if the command is also
         /// the name of an action.
@@ -39,8 +38,8 @@ enum CommandTable {
         var meaning: String
     }
 
-    /// The commands that take an argument other than the name of a listed object. Some of them, such as `refresh`, are
-    /// also actions when they are typed without an argument.
+    /// The commands that have their own kind of argument, unlike `:purge NAME`, which names an object in a panel. Some
+    /// of them, such as `refresh`, are also actions when they are typed without an argument.
     static let withArgument = [
         Entry(name: "context", argument: .context, meaning: "switch to another configured broker"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),

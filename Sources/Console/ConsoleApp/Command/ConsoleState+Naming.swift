@@ -7,7 +7,7 @@ import WarrenPanelKit
 
 /// Commands that take the name of an object, such as `:purge orders.eu`.
 extension ConsoleState {
-    /// The loaded objects of a panel.
+    /// The objects in a panel's list that have been read from the broker so far; empty if the panel has no list.
     func objects(in panel: PanelID) -> [ObjectRef] { panel.listing?.objects(self) ?? [] }
 
     /// Opens the object that a command names, and performs the action on it.

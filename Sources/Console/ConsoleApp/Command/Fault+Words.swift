@@ -5,7 +5,7 @@ extension Fault {
     /// The verbs that take two nodes.
     static let linkVerbs: [String: LinkFault] = ["cut": .cut, "slow": .slow, "heal": .heal]
 
-    /// All verbs, in the order of completion.
+    /// All verbs, in the order in which Tab offers them. "heal" is already among those for a node.
     static let verbs = NodeFault.allCases.map(\.rawValue) + ["cut", "slow"]
 
     /// Parses a typed fault; nil if the words do not describe one.

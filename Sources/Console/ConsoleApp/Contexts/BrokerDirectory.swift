@@ -6,8 +6,8 @@ import WarrenPanelKit
 /// The brokers that a console can switch to, by the names of their contexts. A broker is opened at its first use, which
 /// may run a password command, and is kept from then on.
 package actor BrokerDirectory {
-    /// Reads the password and the files of a context, and makes its endpoints. It must not use the terminal. The
-    /// description of an error is shown to the user. A login that the user has typed replaces that of the context.
+    /// Opens the broker of the named context: reads its password and TLS files, and creates its endpoints. A `Login`
+    /// replaces the context's own. The closure must not use the terminal. Its errors are shown to the user.
     package typealias Open = @Sendable (_ name: String, Login?) async throws -> ConsoleBroker
 
     private let open: Open

@@ -42,8 +42,7 @@ struct ContextOpening: Hashable, Sendable {
     var user: String?
 }
 
-/// Switching to another broker. A state always belongs to the same broker, so the runner switches by showing a
-/// different state.
+/// Switching to another broker. Each broker has its own `ConsoleState`, so a switch hides one state and shows another.
 extension ConsoleState {
 
     /// Switches to a context. If the console is already connected to it, the switch is immediate. Otherwise it happens
@@ -60,7 +59,8 @@ extension ConsoleState {
             return panel == .contexts ? show(panelBeforeContexts) : []
         }
         if let reason = switchRefusal { return refuse("Still on \(contextName): \(reason).") }
-        guard !others.names.contains(name) else { return [.showContext(name)] }
+        let isAlreadyConnected = others.names.contains(name)
+        if isAlreadyConnected { return [.showContext(name)] }
         let ticket = nextTicket()
         opening = ContextOpening(name: name, ticket: ticket, user: login?.user)
         status = openingStatus(name)
@@ -106,9 +106,10 @@ extension ConsoleState {
         guard let opening, opening.ticket == ticket else { return [] }
         self.opening = nil
         guard let failure else { return [.showContext(opening.name)] }
-        guard let label = settings.contexts.first(where: { $0.name == opening.name }),
-            label.asksForLogin(after: failure)
-        else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.reason)") }
+        let label = settings.contexts.first(where: { $0.name == opening.name })
+        guard let label, label.asksForLogin(after: failure) else {
+            return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.reason)")
+        }
         askForLogin(to: label, user: opening.user ?? label.user, after: failure)
         return []
     }
@@ -145,7 +146,7 @@ extension ConsoleState {
         let hasSameConfiguredTheme = settings.themes.themes[0] == other.settings.themes.themes[0]
         if hasSameConfiguredTheme { theme = other.theme }
         bell = Bell(settings.notify)
-        // The result of a change that has ended meanwhile stays on the screen.
+        // A status that was set while this state was hidden, such as the result of a change, is not replaced.
         if status == nil { status = .note("Now on \(contextName)") }
         // Open the panel that the user was looking at, unless that was the list of contexts or is unavailable here.
         let keepsPanel = other.panel == .contexts || other.panel == panel || refusal(of: .show(other.panel)) != nil

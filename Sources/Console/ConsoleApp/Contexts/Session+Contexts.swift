@@ -39,8 +39,8 @@ extension Session {
         }
     }
 
-    /// A function that reads the definitions of another broker. It opens a context through the same directory as a
-    /// context switch does, so the context may also be the embedded broker.
+    /// A function that reads the definitions of another broker, given as a URL or as the name of a context. A context
+    /// is opened in the same way as for a switch to it, so it may also be the embedded broker.
     var otherBrokers: OtherBroker.Reader {
         { [directory, brokersByURL] other throws(EndpointError) in
             if other.isURL {

@@ -14,7 +14,7 @@ struct ActionMenu: ConsoleDialog {
 
     let hints: [KeyHint] = [("↑↓", "choose"), ("enter", "run"), ("esc", "cancel")]
 
-    /// The actions on the selected object, changes first; nil if nothing is selected.
+    /// The menu of actions for the selected object, with those that change the broker first; nil without a selection.
     static func onSelection(_ state: ConsoleState) -> ActionMenu? {
         guard let target = state.targetObject else { return nil }
         let selectionActions = state.keyScope.actions.filter { action in
@@ -28,7 +28,7 @@ struct ActionMenu: ConsoleDialog {
         return ActionMenu(title: name.isEmpty ? "Actions" : "Actions on \(name)", actions: actions)
     }
 
-    /// The panels that this broker has, those without a tab first.
+    /// The menu of the panels that this broker supports. Panels without a tab come first.
     static func panels(_ state: ConsoleState) -> ActionMenu {
         let hiddenPanels = state.hiddenPanels
         let availablePanels = PanelID.allCases.filter { !hiddenPanels.contains($0) }
@@ -58,8 +58,9 @@ struct ActionMenu: ConsoleDialog {
         case .pageDown: min(cursor + Self.linesPerPage, actions.count - 1)
         case .home, "g": 0
         case .end, "G": actions.count - 1
-        // Pressing the key that opens the actions menu again moves to the next line.
-        default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
+        // The key `a` opens the actions menu, and pressing it again moves to the next line.
+        case "a": Key.down.move(cursor, inMenuOf: actions.count)
+        default: key.move(cursor, inMenuOf: actions.count)
         }
     }
 

@@ -29,7 +29,7 @@ struct ColumnMenu: ConsoleDialog {
         var next = self
         switch key {
         case " " where columns[menuOrder[cursor]].isName: state.status = .note("The name column cannot be hidden.")
-        case " ": next.shownColumns.formSymmetricDifference([menuOrder[cursor]])
+        case " ": next.toggleColumn(menuOrder[cursor])
         case .left, "h", "K": next.moveColumn(by: -1)
         case .right, "l", "J": next.moveColumn(by: 1)
         case "r":
@@ -50,6 +50,10 @@ struct ColumnMenu: ConsoleDialog {
         let chosenColumns = menuOrder.filter(shownColumns.contains)
         state.preferences.columns[state.panel.name] = chosenColumns.map { columns[$0].id }
         state.list.firstColumn = 0
+    }
+
+    private mutating func toggleColumn(_ column: Int) {
+        if shownColumns.contains(column) { shownColumns.remove(column) } else { shownColumns.insert(column) }
     }
 
     private mutating func moveColumn(by step: Int) {

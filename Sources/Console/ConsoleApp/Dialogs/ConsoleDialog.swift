@@ -3,9 +3,9 @@ import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
 
-/// A dialog of the console itself. Setting ``ConsoleState/dialog`` opens it.
+/// A dialog that works directly on the ``ConsoleState``. Assigning it to ``ConsoleState/dialog`` opens it.
 protocol ConsoleDialog: Dialog {
-    /// Handles a key. The dialog stores its next value in the state, or closes itself.
+    /// Handles a key. A dialog that changes must store an updated copy of itself in `state.dialog`, or close itself.
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect]
     /// Draws the dialog on top of everything else. The canvas is the whole screen.
     func draw(_ state: ConsoleState, _ canvas: inout Canvas)

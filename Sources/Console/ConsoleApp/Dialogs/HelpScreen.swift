@@ -8,12 +8,12 @@ import WarrenTerminal
 struct HelpScreen: ConsoleDialog {
     enum Line: Hashable {
         case head(String)
-        /// A line of an entry. It is barred, and drawn dimmed, if its action cannot be done now.
+        /// One line of a help entry. `isBarred` is true if the entry's action is unavailable now, which dims the line.
         case item(keys: String, text: String, isBarred: Bool)
         case empty
     }
 
-    /// An entry before it is wrapped into lines. `name` is the action's command, which only the search uses.
+    /// A help entry before it is wrapped into lines. `name` is the action's name, which is searched but not shown.
     private typealias Item = (keys: String, text: String, isBarred: Bool, name: String)
     private typealias Section = (title: String, items: [Item])
 
@@ -172,6 +172,7 @@ struct HelpScreen: ConsoleDialog {
         // The overview comes last, because it only repeats actions that belong to other panels.
         let places = KeyScope.all.filter { !hiddenPlaces.contains($0) && $0 != .panel(.overview) } + [.panel(.overview)]
         return places.map { place in
+            // Keep only the actions that no earlier section has listed.
             let actions = place.panelActions.filter { listedActions.insert($0).inserted }
             return ("In \(place.isDetail ? place.title.lowercased() : place.title)", actions.map { item($0, state) })
         }

@@ -83,8 +83,8 @@ struct KeyFile {
         }
     }
 
-    /// Why `name` is not accepted as a key: a terminal sends the same bytes for it as for another key, as with ctrl-i
-    /// and Tab, or there is no such key.
+    /// Explains why `name` is not accepted as a key. Either there is no such key, or a terminal cannot tell it from
+    /// another one, as with ctrl-i and Tab.
     private static func refusal(of name: String) -> String {
         for (letter, sameKey) in Key.indistinguishable {
             let names = ["ctrl-", "control-", "^"].map { "\($0)\(letter)" }
@@ -114,9 +114,8 @@ struct KeyFile {
 }
 
 package struct KeyFileErrors: Error, Hashable, Sendable, CustomStringConvertible {
-    /// In the order of the file's lines; never empty.
+    /// The errors in the order of the file's lines. There is always at least one.
     package var errors: [FileError]
 
-    /// The errors, one per line.
     package var description: String { errors.map(\.description).joined(separator: "\n") }
 }

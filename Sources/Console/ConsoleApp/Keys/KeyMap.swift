@@ -4,7 +4,7 @@ import WarrenConsoleKit
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// The keys of the actions: the user's own, or else the standard ones.
+/// Maps each action to its keys. The user's own keys for an action replace its standard ones.
 package struct KeyMap: Sendable {
     /// The keys that the user has chosen.
     let bindings: [Action: [Key]]
@@ -19,8 +19,8 @@ package struct KeyMap: Sendable {
         "tree", "upgrade-fix", "upgrade-to", "user-permissions",
     ]
 
-    /// Creates a map from the user's bindings. Each of the ``movedActions`` gives up those of its standard keys that
-    /// the user has bound to another action in the same panel or detail view.
+    /// Creates a map from the user's bindings. Some standard keys changed in version 0.4 (``movedActions``). If the
+    /// user has bound such a key to another action in the same panel or detail view, the user's binding wins.
     init(bindings userBindings: [Action: [Key]]) {
         var bindings = userBindings
         for action in Action.all where userBindings[action] == nil && Self.movedActions.contains(action.name) {
@@ -35,7 +35,7 @@ package struct KeyMap: Sendable {
 
     func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
 
-    /// The first of `actions` that is bound to a key.
+    /// The first of `actions` that `key` triggers.
     func action(for key: Key, among actions: [Action]) -> Action? { actions.first { keys(of: $0).contains(key) } }
 
     /// Loads the user's keys from `path`, or else from `$XDG_CONFIG_HOME/warren/keys.yaml`. Without either, it returns
@@ -60,7 +60,7 @@ package struct KeyMap: Sendable {
 }
 
 extension ConsoleState {
-    /// The shortest name of an action's first key, or else its command.
+    /// How hints name an action: the short name of its first key, or `:command` if it has no key.
     package func keyName(of action: Action) -> String {
         settings.keys.keys(of: action).first?.shortName ?? ":\(action.name)"
     }

@@ -10,17 +10,15 @@ package struct ConsoleBroker: Sendable {
     package let endpoints: [PollingClient.Endpoint]
     /// The console's initial settings for this broker, such as whether it is locked against changes.
     package var settings: ConsoleSettings
-    /// How often to refresh.
+    /// The time between two refreshes of the broker's data.
     package var interval: Duration
-    /// Moves messages over AMQP.
     package var mover: (any MessageMoving)?
     /// Measures the latency of publisher confirms; nil if no AMQP address is known. See also
     /// ``ConsoleSettings/probeName``.
     package var probe: (any ConfirmProbing)?
     /// Runs drills on this broker. These drills do not crash nodes.
     package var drills: (any DrillRunning)?
-    /// Called whenever the screen starts to need different data. The argument says whether the cluster's timeline is
-    /// shown.
+    /// Reports whether the cluster's timeline is on the screen. It is called whenever the data to poll changes.
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after each frame, with the time that it took to draw.
     package var onFrame: (@Sendable (Duration) -> Void)?
@@ -28,13 +26,13 @@ package struct ConsoleBroker: Sendable {
     /// it was a purge.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
 
-    /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator
-    /// would.
+    /// Called when the conversion of a queue to another type begins and ends. The demo uses this to pause its clients
+    /// during the conversion, as an operator would.
     package var onConversion: (@Sendable (QueueID, _ isRunning: Bool) -> Void)?
     /// The tunnel through which the broker is reached; nil if there is none.
     package var tunnel: Tunnel?
 
-    /// Creates a broker. `endpoints` must not be empty.
+    /// - Precondition: `endpoints` is not empty.
     package init(
         endpoints: [PollingClient.Endpoint], settings: ConsoleSettings,
         interval: Duration = PollingLimits.defaultInterval, mover: (any MessageMoving)? = nil,

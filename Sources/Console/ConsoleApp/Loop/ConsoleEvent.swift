@@ -9,26 +9,23 @@ import WarrenTerminal
 /// An input to ``ConsoleState/update(_:at:)``: something the user did, new data from the broker, the result of an
 /// ``Effect``, or a tick of the clock.
 indirect enum ConsoleEvent: Sendable {
-    /// A key was pressed.
     case key(Key)
-    /// A text was pasted.
     case paste(String)
-    /// The mouse was used.
     case mouse(MouseEvent)
     /// The user's text editor has exited. The result is the edited text, or the reason why editing failed.
     case edited(Result<[UInt8], Editor.Failure>)
     /// Another process asked this one to suspend (SIGTSTP).
     case suspendAsked
-    /// The terminal was resized to this size.
     case resize(Size)
     case monitor(MonitorState)
     /// The object that a change affects was read again, so that the confirmation dialog can show current figures.
     case reread(Ticket, Result<BlastRadius, EndpointError>)
-    /// A context has answered, or cannot be opened.
+    /// The broker that the user wants to switch to has answered, or could not be opened.
     case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
-    /// A change has ended.
+    /// A change that was sent to the broker has succeeded or failed.
     case performed(Mutation, Result<MutationResult, EndpointError>)
-    /// A change with an unknown result was checked. `isDone` is nil if the check was inconclusive.
+    /// The console has checked whether the broker applied a change that got no reply. `isDone` is nil if the check was
+    /// inconclusive.
     case verified(Mutation, isDone: Bool?)
     /// A panel's request or a running change has reported progress or a result, as effects for the console to apply.
     case news([PanelEffect])
@@ -38,7 +35,7 @@ indirect enum ConsoleEvent: Sendable {
     case done(String)
     /// An error that does not belong to a change, but that the user should know.
     case trouble(String)
-    /// Time has passed.
+    /// A periodic event that lets the state act on elapsed time.
     case tick
 
     /// Whether the event is input from the user, which ends an idle period.

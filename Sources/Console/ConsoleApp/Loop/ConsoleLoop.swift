@@ -46,7 +46,8 @@ final class ConsoleLoop {
         while true {
             // If a new page of queues is about to arrive, skip this frame: drawing the old rows would only delay the
             // new ones.
-            let awaitsPage = exchange(&visibleBroker.session.awaitsPage, with: false)
+            let awaitsPage = visibleBroker.session.awaitsPage
+            visibleBroker.session.awaitsPage = false
             if !awaitsPage { draw() }
             let events = screen.events(timeout: awaitsPage ? Self.pageWait : timeToNextTick)
             for event in events where !visibleBroker.state.isPastedYes(event, among: events) {
@@ -91,13 +92,13 @@ final class ConsoleLoop {
     /// Once the user has quit, keeps a finished change's warnings about messages at risk, to print them afterwards.
     private func collectUnseenWarnings(of event: ConsoleEvent) {
         guard case .performed(let mutation, .success(let result)) = event else { return }
-        // Until the user quits, `unseenWarnings` is nil and this does nothing.
-        unseenWarnings? += result.atRisk.map {
-            "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
+        let hasUserQuit = unseenWarnings != nil
+        guard hasUserQuit else { return }
+        unseenWarnings? += result.atRisk.map { risk in
+            "\(mutation.words.verb) \(mutation.words.title): \(risk.clause)"
         }
     }
 
-    /// Switches to another context if the visible state has requested that.
     private func switchContextIfRequested() {
         guard let name = visibleBroker.session.wantedContext.take() else { return }
         // The context is either open already and hidden, or the session has just connected to it.
@@ -128,11 +129,12 @@ final class ConsoleLoop {
 
     /// Keeps drawing and receiving answers until no broker is busy or the time is up.
     private func waitForRunningWork(on brokers: [OpenBroker]) {
-        let hasJob = brokers.contains { broker in
+        // Requeueing browsed messages, or ending a move or a drill, may take longer than an ordinary change.
+        let needsLongWait = brokers.contains { broker in
             let browsesQueue = broker.state.feed?.isQueue == true
             return browsesQueue || broker.state.activities.contains { !$0.stopsOnSwitch }
         }
-        let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
+        let deadline = ContinuousClock.now + (needsLongWait ? Self.jobWait : Self.changeWait)
         func isBusy(_ broker: OpenBroker) -> Bool { broker.session.pendingChanges > 0 || broker.session.workers.isBusy }
         while brokers.contains(where: isBusy), .now < deadline {
             draw()
@@ -197,6 +199,7 @@ private final class OpenBroker {
     func hide() {
         for effect in state.hide() { session.run(effect, &state) }
         update(.tick)
-        session.client.send(.rest(!state.isEmbedded))
+        let stopsPolling = !state.isEmbedded
+        session.client.send(.rest(stopsPolling))
     }
 }

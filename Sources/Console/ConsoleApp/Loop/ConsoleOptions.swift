@@ -7,7 +7,7 @@ package import WarrenRecording
 package struct ConsoleOptions: Sendable {
     /// The panel to open first.
     package var panel: PanelID
-    /// Where changes are recorded. The theme, the columns and the sort orders are kept beside it.
+    /// The log of changes to brokers. The user's theme, columns and sort orders are saved in the same directory.
     package var actionLog: ActionLog
     /// Reads the definitions of a broker that is named by a URL; nil if only files and contexts can be compared.
     package var otherBrokers: OtherBroker.Reader?
@@ -16,7 +16,7 @@ package struct ConsoleOptions: Sendable {
     /// The file (mode 0600) that receives standard output and standard error while the console owns the terminal; `nil`
     /// discards them.
     package var outputLog: String?
-    /// Records what the console sees of the broker that it starts on.
+    /// Writes a recording for `warren replay`. It covers only the first broker, not any that the user switches to.
     package var recording: RecordingWriter?
     /// Called after the terminal is restored, with each warning that came too late to be shown on the screen.
     package var onUnseenWarning: @Sendable (String) -> Void = { _ in }

@@ -36,7 +36,8 @@ package struct ConsoleRunner {
     private let directory: BrokerDirectory
     private let options: ConsoleOptions
 
-    /// A console that starts on a broker. `open` opens another of ``ConsoleSettings/contexts``.
+    /// The console starts on `broker`. It calls `open` when the user switches to another of
+    /// ``ConsoleSettings/contexts``.
     package init(broker: ConsoleBroker, options: ConsoleOptions, open: @escaping BrokerDirectory.Open) {
         self.broker = broker
         directory = BrokerDirectory(first: broker, open: open)
@@ -84,7 +85,7 @@ struct Session {
     let client: PollingClient
     let mailbox: Mailbox<ConsoleEvent>
     let actionLog: ActionLog
-    /// Opens the other brokers.
+    /// Opens the brokers of the other contexts.
     let directory: BrokerDirectory
     /// Reads the definitions of a broker that is named by a URL; nil if that is not supported.
     let brokersByURL: OtherBroker.Reader?
@@ -108,7 +109,7 @@ struct Session {
 
     private var terminalSession: TerminalSession? { screen.map { TerminalSession(screen: $0, mailbox: mailbox) } }
 
-    /// Handles an input. Returns how the console ends; nil if it goes on.
+    /// Passes terminal input to the state. If that ends the console, returns the reason; otherwise returns nil.
     mutating func handle(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
         if case .terminate(let signal) = event { return .signal(signal) }
         if let terminalSession { update(&state, terminalSession.event(for: event)) }
@@ -120,6 +121,7 @@ struct Session {
         updateBookkeeping(for: event)
         let oldPreferences = state.preferences
         let effects = state.update(event, at: client.now)
+        // At the first unsaved change, remember the old preferences, so that `save` can write only the differences.
         if state.preferences != oldPreferences, savedPreferences == nil { savedPreferences = oldPreferences }
         for effect in effects { run(effect, &state) }
         save(&state)
@@ -155,8 +157,9 @@ struct Session {
 
     /// Carries out an effect. Slow work runs in a task, which posts its result to the mailbox.
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
-        // Three commands matter to others besides the monitor: the workers refresh too, the event loop postpones
-        // drawing until a requested page arrives, and the demo learns whether the timeline is shown.
+        // Three monitor commands have a second effect. A refresh also refreshes the workers. A request for a page of
+        // queues postpones drawing until the page arrives. A change of the visible data tells the demo whether the
+        // timeline is shown.
         if effect == .monitor(.refresh) { workers.refresh() }
         if case .monitor(.list) = effect { awaitsPage = true }
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
@@ -191,12 +194,13 @@ struct Session {
     private mutating func runEditor(on text: [UInt8], isJSON: Bool, _ state: inout ConsoleState) {
         guard let screen else { return }
         let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
-        // Handle the edited text immediately. Any event handled before it would wrongly find the message browser idle.
+        // Do not post the edited text to the mailbox. An event that came before it would make the message browser think
+        // that the user had been idle while editing.
         update(&state, .edited(result))
         mailbox.post(.resize(screen.size))
     }
 
-    /// What changes and the requests of panels need in order to work on this broker.
+    /// This broker's clients, bundled for a `Mutation` or a `PanelRequest` to use.
     private var services: BrokerServices {
         BrokerServices(
             endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
@@ -212,8 +216,8 @@ struct Session {
         Task { mailbox.post(.reread(ticket, await mutation.readConsequences(endpoint))) }
     }
 
-    /// Logs the change, makes it, and logs its result. The change is not made if it cannot be logged, or if the
-    /// endpoint in use is no longer the one on the screen, which is `address`.
+    /// Logs the change, makes it, and logs its result. `address` is the endpoint that the screen showed to the user.
+    /// The change is not made if the console has since switched to another endpoint, or if logging fails.
     ///
     /// - Returns: The task that makes the change; nil if the endpoint has changed.
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
@@ -236,6 +240,7 @@ struct Session {
                 mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
                 return
             }
+            // The second argument says whether the conversion of the queue is running.
             onConversion?(mutation.target, true)
             let result = await mutation.run(context)
             onConversion?(mutation.target, false)
@@ -258,6 +263,7 @@ struct Session {
             let client = client
             let mailbox = mailbox
             Task {
+                // Passing nil stops the running probe.
                 await client.probe(nil, named: nil)
                 mailbox.post(.performed(.stopProbe(probe), .success(.accepted)))
             }

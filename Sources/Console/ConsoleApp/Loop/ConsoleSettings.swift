@@ -13,7 +13,6 @@ package struct ConsoleSettings: Sendable {
     package var isReadOnly: Bool
     /// A label beside the endpoint's name, such as "ephemeral". It is safe to pass untrusted text.
     package var label: String?
-    /// The themes to choose from.
     package var themes: ThemeLibrary
     /// The first page of queues to request.
     package var queues: QueuePageRequest
@@ -21,7 +20,6 @@ package struct ConsoleSettings: Sendable {
     package var lock = Lock.open
     /// How to notify the user of a new problem; nil for no notifications.
     package var notify: Notify?
-    /// How the broker is diagnosed.
     package var diagnosis = DiagnosisOptions()
     /// Whether a guided tour leads through the panels.
     package var hasTour = false
@@ -29,7 +27,6 @@ package struct ConsoleSettings: Sendable {
     package var welcome: Welcome?
     /// The offset of the user's time zone from UTC, for showing times of day.
     package var utcOffset: Duration = .zero
-    /// What each key does.
     package var keys = KeyMap.standard
     /// Errors in the user's key file: the first one is shown when the console opens.
     package var problems: [FileError] = []

@@ -22,7 +22,6 @@ package struct ConsoleState: PanelContext {
     package var panelSize: Size
     /// The panel that is open.
     package internal(set) var panel: PanelID
-    /// The colours in use.
     @Indirect var theme: Theme
 
     /// The user's preferences, such as the theme and sort orders, which are saved for the next run.
@@ -35,7 +34,8 @@ package struct ConsoleState: PanelContext {
     package var isSnapshot = false
     /// Decides whether changes are allowed.
     @Indirect package var writeGuard: WriteGuard
-    /// The page of queues to request. The vhost of this request also applies to all other lists.
+    /// Which page of queues to request from the broker. Its vhost is the one that the user has chosen, and so it
+    /// restricts the other lists too.
     package var pageRequest: QueuePageRequest
     private var lists: [PanelID: ObjectList] = [:]
     /// The state of each panel, keyed by the panel's type.
@@ -67,9 +67,8 @@ package struct ConsoleState: PanelContext {
     @Indirect var opening: ContextOpening?
     /// Notifies the user of new problems. Nil if notifications are off, and while another broker is on the screen.
     @Indirect var bell: Bell?
-    /// The problems of the state on the screen.
+    /// The problems that the diagnosis has found in ``monitor``.
     @Indirect package var problems = ShownProblems()
-    /// The commands typed so far.
     var commandHistory = CommandHistory()
     /// The guided tour; nil if there is none or the user has hidden it.
     var tour: Tour?
@@ -92,7 +91,6 @@ package struct ConsoleState: PanelContext {
     var selectedAt: Duration = .zero
     private var lastTicket = 0
 
-    /// Creates the initial state of a console.
     package init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
         self.settings = settings
         var writeGuard = WriteGuard(isReadOnly: settings.isReadOnly, lock: settings.lock)
@@ -133,7 +131,7 @@ package struct ConsoleState: PanelContext {
         set { panels[ObjectIdentifier(type)] = newValue }
     }
 
-    /// The newest state of the monitor, also while the screen shows an earlier one.
+    /// The newest state of the monitor, even while the screen shows an earlier one.
     package var liveMonitor: MonitorState { past.present ?? monitor }
 
     /// The list of the open panel.
@@ -173,7 +171,6 @@ package struct ConsoleState: PanelContext {
         Muting(preferences.mutes?[brokerName], lossyQueues: settings.context?.lossyQueues ?? [], monitor)
     }
 
-    /// Replaces the stored state of a panel.
     mutating func store<Own: Panel>(_ own: Own) { self[Own.self] = own }
 
     /// A copy of this state in which `panel` replaces the stored state of that panel.

@@ -37,6 +37,7 @@ enum Editor {
         let command = UserCommand(
             words: ["/bin/sh", "-c", script, "sh", file.path(percentEncoded: false)], limit: timeLimit,
             hasTerminal: true, isOutputKept: false)
+        // The command is asynchronous, so run it in a task and block until that task signals.
         let failure = Mutex<UserCommand.Failure?>(nil)
         let done = DispatchSemaphore(value: 0)
         Task {

@@ -6,7 +6,6 @@ import WarrenPanelKit
 /// A side effect that ``ConsoleState/update(_:at:)`` requests and the runner performs. The runner reports any result as
 /// an event.
 indirect enum Effect: Hashable, Sendable {
-    /// Send this command to the monitor.
     case monitor(MonitorCommand)
     /// Fetch the current state of the object to be changed, for the confirmation dialog; answer with
     /// ``ConsoleEvent/reread(_:_:)``.
@@ -32,7 +31,7 @@ indirect enum Effect: Hashable, Sendable {
     case save(SavePast)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)
-    /// Put the state of this open context on the screen.
+    /// Switch the screen to the context with this name, which must already be open.
     case showContext(String)
     /// Notify the user of problems, with the bell or the user's command.
     case notify(Notice)
@@ -40,7 +39,6 @@ indirect enum Effect: Hashable, Sendable {
     case redraw
     /// Restore the terminal and stop until the shell continues the process.
     case suspend
-    /// End the console.
     case quit
 }
 

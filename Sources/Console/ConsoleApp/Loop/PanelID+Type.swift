@@ -42,7 +42,7 @@ extension PanelID {
     static let inBackground = allCases.compactMap { $0.type as? any BackgroundPanel.Type }
     /// The type of each panel that is a list.
     private static let lists = Dictionary(
-        uniqueKeysWithValues: allCases.compactMap { both($0, $0.type as? any ListPanel.Type) })
+        uniqueKeysWithValues: allCases.compactMap { panel in both(panel, panel.type as? any ListPanel.Type) })
 
     /// The default key that opens the panel; nil if it has none.
     var key: Key? { type.title.key }

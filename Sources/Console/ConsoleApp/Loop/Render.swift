@@ -7,7 +7,7 @@ extension ConsoleState {
     package func render(_ size: Size) -> Frame {
         var canvas = Canvas(size, theme: theme)
         let smallest = ChromeLayout.smallest
-        guard !smallest.isLarger(than: size) else {
+        if smallest.isLarger(than: size) {
             canvas.put("terminal too small", .warning, column: 0, row: 0)
             canvas.put("needs \(smallest.columns)×\(smallest.rows)", .text, column: 0, row: 1)
             return canvas.frame
@@ -16,14 +16,14 @@ extension ConsoleState {
         // Draw the header and footer after the panel, because on a short screen a long status message must cover the
         // bottom of the panel.
         Chrome.draw(self, &canvas)
+        // A dialog belongs either to the console or to a panel.
         (dialog as? any ConsoleDialog)?.draw(self, &canvas)
         (dialog as? any PanelDialog)?.draw(self, &canvas)
         return canvas.frame
     }
 
-    /// The area of the open panel. It ends above the footnotes (the status lines over the footer), so that its boxes
-    /// stay whole. On a short screen the footnotes cover the panel instead, except for the welcome message, which is
-    /// the first thing that a user sees.
+    /// The area of the open panel. It normally ends above the footnotes, which are the status lines over the footer. On
+    /// a short screen, the footnotes are drawn over the panel instead, unless they show the welcome message.
     func panelArea(on size: Size) -> Rect {
         let layout = ChromeLayout(size)
         let isShortScreen = layout.activity == nil
@@ -34,7 +34,7 @@ extension ConsoleState {
         return layout.panel.top(layout.panel.rows - extraRows)
     }
 
-    /// How many rows the panel currently gives up to the footnotes.
+    /// The number of rows by which the panel is currently shortened to make room for status lines.
     package var coveredRows: Int { ChromeLayout(size).panel.rows - panelArea(on: size).rows }
 
     /// Draws any panel into any area. The panel gets a copy of the state in which it is the open panel and has the size
@@ -59,6 +59,6 @@ extension ConsoleState {
 }
 
 extension Size {
-    /// Whether it has more columns or more rows.
+    /// True even if only one of the two dimensions is larger.
     fileprivate func isLarger(than other: Size) -> Bool { columns > other.columns || rows > other.rows }
 }

@@ -21,7 +21,7 @@ struct ScreenFollower: Sendable {
         var commands: [MonitorCommand] = []
         let neededResources = state.dialog?.resources ?? []
         let changedResources = neededResources.symmetricDifference(dialogResources)
-        // A change does not matter if the panel polls those resources anyway.
+        // Send no command if the panel polls the added or removed resources anyway.
         if !changedResources.isEmpty, !changedResources.isSubset(of: state.panel.resources) {
             commands.append(.show(state.panel.resources.union(neededResources)))
         }
@@ -56,16 +56,19 @@ struct ScreenFollower: Sendable {
     /// totals of all queues.
     private func queueFilter(_ state: ConsoleState) -> QueueFilter? {
         guard state.panel == .queues else { return nil }
+        let lastSentFilter = focus.filter
         // While the user types, use the filter only if the monitor can apply it to data that it already has. Any other
         // filter waits for Enter, because it needs an expensive request to the broker.
         if let field = state.typedFilter {
-            let isUnchanged = field.text.exact == focus.filter?.text.exact
-            guard state.list.filterError == nil, !isUnchanged else { return focus.filter }
+            let isUnchanged = field.text.exact == lastSentFilter?.text.exact
+            guard state.list.filterError == nil, !isUnchanged else { return lastSentFilter }
+            // An empty filter parses as nil.
             guard let typedFilter = QueueFilter(field.text) else { return nil }
-            return state.monitor.counted?.canApply(typedFilter) == true ? typedFilter : focus.filter
+            let needsNoRequest = state.monitor.counted?.canApply(typedFilter) == true
+            return needsNoRequest ? typedFilter : lastSentFilter
         }
-        let sentText = focus.filter?.text ?? ""
-        return state.list.filter == sentText ? focus.filter : QueueFilter(state.list.filter)
+        let lastSentText = lastSentFilter?.text ?? ""
+        return state.list.filter == lastSentText ? lastSentFilter : QueueFilter(state.list.filter)
     }
 }
 
@@ -80,11 +83,13 @@ extension ConsoleState {
         // The small charts under a list are filled by regular polling, so selecting a row does not request its history.
         // The exception is a queue on a tall screen, whose preview has large charts.
         let hasPreview = panel == .queues && isTall
-        guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
+        let previewedObject = hasPreview ? list.selection : nil
+        guard let ref = list.opened ?? previewedObject else { return nil }
         let subject = charts(of: ref).first?.subject
         if chartSpan == .minute { return subject }
-        // Only queues have a longer history.
-        return subject?.queue.map(ChartSubject.queueHour) ?? subject
+        // The user has chosen a span of more than a minute, but only queues have such a long history.
+        guard let queue = subject?.queue else { return subject }
+        return ChartSubject.queueHour(queue)
     }
 }
 

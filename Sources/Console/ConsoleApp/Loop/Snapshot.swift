@@ -22,22 +22,22 @@ package struct Snapshot: Sendable {
 
     /// The objects that the panel shows, as JSON.
     ///
-    /// - Throws: An `EncodingError` if a figure is no finite number.
+    /// - Throws: An `EncodingError` if a number is infinite or NaN.
     package func json() throws -> String { try SnapshotDocument(state).printableJSON() }
 
     /// Whether the panel is a list, so that it has a ``table``.
     package var isList: Bool { state.panel.listing != nil }
 
-    /// The rows of a list as a plain table, with whole names.
+    /// The panel's list as lines of a plain-text table, in which no name is truncated.
     package var table: [String] { state.table(of: state.list).plainLines(state.list.rows) }
 
     /// A note that says which objects are missing from the list; nil if the list is complete.
     package var gap: String? {
-        guard let scope = state.panel.listing?.scope(state), !scope.isWhole else {
-            // Everything that the broker lists is loaded, but the user's permissions may hide some objects.
-            return state.monitor.hidden(from: state.panel)
+        if let scope = state.panel.listing?.scope(state), !scope.isWhole {
+            return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
         }
-        return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
+        // Everything that the broker lists is loaded, but the user's permissions may hide some objects.
+        return state.monitor.hidden(from: state.panel)
     }
 
     /// Returns this snapshot of the Queues panel with only the queues that match `filter`, which has the same syntax as

@@ -11,7 +11,7 @@ import WarrenRecording
 
 /// Guides the user to the goal of a step, from any panel and any dialog.
 extension Tour.Step {
-    /// What the step asks the user to achieve, as the tour's line words it.
+    /// The step's goal in a few words, for the tour's line on the screen.
     func goal(_ state: ConsoleState) -> String {
         switch self {
         case .bind: "'audit' drops messages; bind a queue"
@@ -19,6 +19,7 @@ extension Tour.Step {
         case .free: "pay-2 is stuck; close its connection"
         case .sendBack: "browse the dead letters, send them back"
         case .crash: "crash a node and watch the failover"
+        // A node's name is shown without its host, which follows the "@".
         case .restart: "bring \(state.liveMonitor.deadNode?.prefix { $0 != "@" } ?? "the node") back"
         }
     }
@@ -69,10 +70,12 @@ extension Tour.Step {
     private func moveTowardsTarget(_ state: ConsoleState) -> String {
         if state.keyScope != .panel(panel) { return press(.show(panel), state) }
         let list = state.list
-        if let row = row(state), !state.actsOnMarks {
-            return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up, state)
+        if let targetRow = row(state), !state.actsOnMarks {
+            // The right row is selected already, so the action is not possible yet.
+            if targetRow == list.cursor { return "wait" }
+            return press(targetRow > list.cursor ? .down : .up, state)
         }
-        // Marks would redirect the action, and a filter may hide the row. The back key clears both.
+        // The action would apply to any marked rows instead, and a filter may hide the row. The back key clears both.
         if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back, state) }
         // The row is either in another vhost, or has not been loaded yet.
         return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts, state)
@@ -122,7 +125,7 @@ extension Tour.Step {
         state.keyScope == .panel(panel) ? state.list.rows.firstIndex { isTarget($0.ref, state) } : nil
     }
 
-    /// Whether this step is about an object. The crash step has no particular object, because any node will do.
+    /// Whether `ref` is the object that this step works on. The crash step has none, because any node will do.
     private func isTarget(_ ref: ObjectRef, _ state: ConsoleState) -> Bool {
         switch self {
         case .crash: false
@@ -130,6 +133,7 @@ extension Tour.Step {
         case .purge: ref == .queue(Tour.full)
         case .sendBack: ref == .queue(Tour.deadLetters)
         case .restart: ref == state.monitor.deadNode.map { .node($0) }
+        // Either the stuck queue itself, or one of its consumers.
         case .free:
             ref == .queue(Tour.stuck)
                 || ConsumersPanel.queue(of: ref, state.monitor) == Tour.stuck
@@ -173,16 +177,17 @@ extension Tour.Step {
     /// The next input in the form that moves messages. It leads the user to choose their origin as the target, and then
     /// to submit the form.
     private static func move(inMoveForm form: Form) -> String {
-        if case .change(let mutation)? = try? form.make(form.fields),
-            (mutation.request as? MoveOrder)?.target == .origin
-        {
-            return form.focus == form.cancel ? "press tab" : "press enter"
-        }
-        // The form would not send the messages back to their origin. If that is not just because of the target type,
-        // the quickest fix is to cancel and start a new form.
-        guard form.fields[.target].text.isEmpty, form.fields[.targetType].chosen(Form.TargetType.self) != .origin else {
-            return "press esc"
-        }
+        if sendsToOrigin(form) { return form.focus == form.cancel ? "press tab" : "press enter" }
+        // If more than the target type is wrong, the quickest fix is to cancel and start a new form.
+        let hasTypedTarget = !form.fields[.target].text.isEmpty
+        let isTargetTypeRight = form.fields[.targetType].chosen(Form.TargetType.self) == .origin
+        if hasTypedTarget || isTargetTypeRight { return "press esc" }
         return form.focused?.key == .targetType ? "press space" : "press tab"
+    }
+
+    /// Whether the form is valid, and submitting it would send the messages back to their origin.
+    private static func sendsToOrigin(_ form: Form) -> Bool {
+        guard case .change(let mutation)? = try? form.make(form.fields) else { return false }
+        return (mutation.request as? MoveOrder)?.target == .origin
     }
 }

@@ -85,7 +85,7 @@ struct Tour: Sendable {
         if let page = monitor.queues.value { observeQueues(page, state) }
     }
 
-    /// Updates the steps that crash and restart a node.
+    /// Marks the crash step as done once a node is down, and the restart step once all nodes are serving again.
     private mutating func observeNodes(_ monitor: MonitorState) {
         if monitor.deadNode != nil {
             done.insert(.crash)
@@ -142,8 +142,8 @@ extension ConsoleState {
         return status
     }
 
-    /// How long the status message is shown; nil if it does not expire. That applies to a pending change and, outside
-    /// the tour, to the welcome message and while the result of a change is unknown.
+    /// How long the status message is shown; nil if it does not expire. The message of a pending change never expires.
+    /// Outside the tour, neither does the welcome message, nor any message while the result of a change is unknown.
     private var statusLifetime: Duration? {
         guard let status, status.outcome != .pending else { return nil }
         // During the tour, the message takes a row away from the panel, so it expires sooner.

@@ -4,7 +4,7 @@ import WarrenPanelKit
 struct Trail: Sendable {
     /// The panel that was open before this one.
     private(set) var last: PanelID?
-    /// The panels that led to the open object, the last one at the end.
+    /// The panels that the user passed through to reach the open object, oldest first.
     private var path: [PanelID] = []
 
     /// The panel to return to when the user closes the open object; nil to stay in the current panel.

@@ -16,9 +16,10 @@ extension ConsoleState {
             status = .note("\(action.label): \(reason)")
             return []
         }
-        // An action may stand in for another one, depending on the selection. A redraw is not recorded, because it also
-        // works in a dialog, which must keep belonging to the action that opened it.
+        // Remember the action, or the substitute that runs in its place, as the owner of any dialog that opens. Skip a
+        // redraw: it also works while a dialog is open, and must not become that dialog's owner.
         if action != .redraw { lastAction = action.substitute(self) ?? action }
+        // The row of the context that is being opened stays selected, even if the list is reordered.
         if action == .open, panel == .contexts { list.keepSelection() }
         // The open panel may override the action. Otherwise the action runs its own code, or is a common one.
         if let effects = perform(action, in: panel.type) { return effects }
@@ -44,7 +45,8 @@ extension ConsoleState {
     /// queues.
     private var wantedQueues: QueuePageRequest {
         var request = pageRequest
-        if panel.listing?.arranger.sendsFilter != true, !request.nameFilter.isEmpty {
+        let isQueueListOpen = panel.listing?.arranger.sendsFilter == true
+        if !isQueueListOpen, !request.nameFilter.isEmpty {
             request.nameFilter = ""
             request.page = 1
         }
@@ -127,6 +129,7 @@ extension ConsoleState {
     /// A warning about the connections and messages of the embedded broker, which are affected when this process ends;
     /// `nil` if there is nothing to warn about.
     var lossOnQuit: String? {
+        // The embedded broker may be open but off the screen.
         guard isEmbedded else { return others.lossOnQuit }
         let monitor = liveMonitor
         let connections = monitor.overview.value?.objectTotals.connections ?? 0
@@ -150,6 +153,8 @@ extension ConsoleState {
             status = .note("requeueing the held messages first; press \(keyName(of: .suspend)) again to suspend")
             return apply(stopReading())
         }
+        // Suspending asks only if the embedded broker may have clients or messages. Quitting asks whenever there is an
+        // embedded broker.
         if way == .suspend, lossOnQuit == nil { return [.suspend] }
         if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }
         dialog = LeaveQuestion(way: way, openedAt: now)
@@ -161,7 +166,7 @@ extension ConsoleState {
     mutating func prepareToExit() -> QueueID? {
         stopBulk()
         // Use the live state, because the screen may show a time before the probe was started.
-        let probe = liveMonitor.probe
-        return probe?.hasEnded == false ? probe?.name : nil
+        guard let probe = liveMonitor.probe, !probe.hasEnded else { return nil }
+        return probe.name
     }
 }

@@ -14,7 +14,8 @@ extension ConsoleState {
     /// of messages that exist only in a file.
     var activityLine: String? {
         let activities = activities
-        if let line = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line { return line }
+        let continuingActivity = activities.first { $0.lineOnOtherBrokers != nil }
+        if let line = continuingActivity?.line { return line }
         if let lineOfOtherBroker = others.activity { return lineOfOtherBroker }
         return activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
     }

@@ -34,9 +34,11 @@ extension ConsoleState {
     mutating func sort(towards step: Int) -> [Effect] {
         let sortableColumns = tableLayout.places.map(\.index).filter { sortKey(of: $0) != nil }
         guard !sortableColumns.isEmpty else { return [] }
-        // If the current sort column is not visible, a step to the right selects the first column, and one to the left
-        // the last.
-        let currentIndex = sortColumn.flatMap(sortableColumns.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
+        guard let currentIndex = sortColumn.flatMap(sortableColumns.firstIndex(of:)) else {
+            // The current sort column is not visible, so start at the first or the last column.
+            let edgeIndex = step > 0 ? 0 : sortableColumns.count - 1
+            return sort(byColumn: sortableColumns[edgeIndex])
+        }
         let nextIndex = (currentIndex + step + sortableColumns.count) % sortableColumns.count
         return sort(byColumn: sortableColumns[nextIndex])
     }
@@ -51,8 +53,14 @@ extension ConsoleState {
     /// are sorted in descending order and text in ascending order. The choice is saved in the preferences.
     mutating func sort(byKey key: Int) -> [Effect] {
         guard let listing = panel.listing else { return [] }
-        let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false
-        let isDescending = if let order = wantedOrder, order.key == key { !order.isDescending } else { isNumber }
+        let isDescending: Bool
+        if let currentOrder = wantedOrder, currentOrder.key == key {
+            isDescending = !currentOrder.isDescending
+        } else if let column = listing.sortKeys[key].column {
+            isDescending = listing.columns[column].kind != .text
+        } else {
+            isDescending = false
+        }
         preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].id, descending: isDescending)
         return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
     }
@@ -65,7 +73,8 @@ extension ConsoleState {
     mutating func setOrder(_ order: ListOrder, of panel: PanelID) -> [Effect] {
         self[panel].order = order
         updateList(of: panel)
-        return panel.listing?.arranger.request(orderedBy: order, self).map { requestPage($0) } ?? []
+        guard let request = panel.listing?.arranger.request(orderedBy: order, self) else { return [] }
+        return requestPage(request)
     }
 
     mutating func requestPage(_ request: QueuePageRequest) -> [Effect] {
@@ -77,6 +86,7 @@ extension ConsoleState {
     mutating func setFilter(_ text: String) -> [Effect] {
         list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
         updateList(of: panel)
-        return panel.listing?.arranger.requestAfterFilter(self).map { requestPage($0) } ?? []
+        guard let request = panel.listing?.arranger.requestAfterFilter(self) else { return [] }
+        return requestPage(request)
     }
 }

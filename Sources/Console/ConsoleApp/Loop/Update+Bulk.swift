@@ -24,13 +24,13 @@ extension ConsoleState {
     /// Requests the side effects of the changes in the open bulk dialog. This happens when the dialog opens, and again
     /// whenever "keep a copy" is toggled.
     mutating func requestBulkSideEffects() -> [Effect] {
-        // A dialog that has a ticket has already sent its request.
-        guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
-            var combinedChange = question.mutations.first
-        else { return [] }
+        guard var question = dialog as? BulkDialog, case .pending = question.lookup else { return [] }
+        let isAlreadyRequested = question.ticket != nil
+        guard !isAlreadyRequested, let firstChange = question.mutations.first else { return [] }
         let ticket = nextTicket()
         question.ticket = ticket
         // Merge the changes into one mutation, so that a single request reads all their side effects.
+        var combinedChange = firstChange
         combinedChange.changes = question.mutations.flatMap(\.changes)
         combinedChange.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
@@ -42,7 +42,8 @@ extension ConsoleState {
         guard let undo = undoable.last else { return }
         list.keepSelection()
         if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(self) }).first {
-            return status = .note("undo: \(refusal)")
+            status = .note("undo: \(refusal)")
+            return
         }
         let steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
         openBulkDialog(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
@@ -65,8 +66,8 @@ extension ConsoleState {
             return [.monitor(.refresh)]
         }
         list.clearMarks()
-        // A bulk change has no undo of its own, although the user may expect one after keeping copies. Clear the undo
-        // history, so that the undo key does not revert an older change instead.
+        // A bulk change cannot be undone, but a user who kept safety copies may try. Clear the undo history, so that
+        // the undo key does not revert an older change instead.
         if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
         return sendNextBulkChange()
@@ -88,13 +89,13 @@ extension ConsoleState {
     /// Whether a bulk change still has unsent steps, so that it can be stopped.
     package var hasWaitingBulk: Bool { bulkRun?.waiting.isEmpty == false }
 
-    /// Stops after the change that is in flight.
+    /// Drops the unsent steps of the bulk change. The step that is in flight still finishes.
     mutating func stopBulk(because reason: String? = nil) {
         bulkRun?.stop(because: reason)
         if let status = bulkRun?.status { self.status = status }
     }
 
-    /// Stops purges and deletions after a long pause, because the computer slept or the user suspended the console. The
+    /// Stops a bulk purge or deletion if the console did not run for a long time, as when the computer sleeps. The
     /// remaining queues may have filled up in the meantime. `pause` is the time since the previous event.
     mutating func stopBulk(afterPause pause: Duration) {
         // Let an undo finish: it destroys nothing, and stopping halfway could leave a restored queue without its
@@ -108,7 +109,8 @@ extension BulkDialog: ConsoleDialog {
     package var hints: [KeyHint] {
         [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (isConfirmedByY ? [("y", "confirm")] : [])
     }
-    /// If the description has more lines than this, the request to type the number goes above it.
+    /// The instruction to type the number of queues normally follows the description of the changes. If that
+    /// description has more lines than this, the instruction comes first.
     private static let maxLinesAboveRequest = 6
 
     package var preparesChange: Bool { true }

@@ -9,6 +9,7 @@ extension ConsoleState {
     /// with the submitted values and the broker's reason.
     mutating func open(_ form: Form) {
         var form = form
+        // It is the same form if, given the rejected values, it would send the same change.
         if let submission = sentForm, let reason = submission.form.refusal,
             form.sends(submission.mutation, with: submission.form.fields)
         {
@@ -36,6 +37,7 @@ extension ConsoleState {
     mutating func reopenForm(of mutation: Mutation) {
         guard let submission = sentForm, submission.mutation == mutation else { return }
         sentForm = nil
+        // With a nil reason, `refused` only resets the form for showing it again.
         dialog = submission.form.refused(nil, at: now)
     }
 
@@ -44,13 +46,14 @@ extension ConsoleState {
     mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard let submission = sentForm, submission.mutation == mutation else { return }
         sentForm = nil
-        if case .success = result, submission.isAwaited, let ref = mutation.creates {
-            self[ref.panel].pendingSelection = ref
+        let isUserStillWaiting = submission.isAwaited
+        if case .success = result, isUserStillWaiting, let createdObject = mutation.creates {
+            self[createdObject.panel].pendingSelection = createdObject
         }
         // After a timeout the change may have been made: do not invite the user to send it twice.
         guard case .failure(let error) = result, !error.isUnanswered, !error.leavesResultUnknown else { return }
         let form = submission.form.refused(error.message, at: now)
-        if submission.isAwaited, dialog == nil {
+        if isUserStillWaiting, dialog == nil {
             dialog = form
         } else {
             // The user has moved on, so do not interrupt. `open(_:)` shows the reason when the form is next opened.

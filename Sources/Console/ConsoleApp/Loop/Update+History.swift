@@ -9,7 +9,8 @@ import WarrenReports
 
 /// Going back and forward in time.
 extension ConsoleState {
-    /// The maximum distance by which a requested time may lie before or after the stored history and still be shown.
+    /// If the user asks for a time that is at most this far outside the stored history, the oldest or the newest state
+    /// is shown.
     private static let travelTolerance = Duration.seconds(5)
 
     /// The time of the data on the screen: now, or an earlier time while the user views the past or a recording.
@@ -52,7 +53,8 @@ extension ConsoleState {
             case .warning: .warning
             default: .info
             }
-        return (age: .seconds(end - event.time), sign: severity == .info ? "•" : severity.sign, role: severity.role)
+        let sign = severity == .info ? "•" : severity.sign
+        return (age: .seconds(end - event.time), sign: sign, role: severity.role)
     }
 
     /// Stores a new state of the monitor. If the user is viewing an earlier state, the screen keeps showing that
@@ -96,8 +98,9 @@ extension ConsoleState {
             status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
             return false
         }
-        let laterIndex = orLater ? past.moments.firstIndex { $0.state.time >= targetTime } : nil
-        stopAndShow(past.show(laterIndex ?? past.place(at: targetTime), from: monitor))
+        let indexAtOrAfter = orLater ? past.moments.firstIndex { $0.state.time >= targetTime } : nil
+        let indexAtOrBefore = past.place(at: targetTime)
+        stopAndShow(past.show(indexAtOrAfter ?? indexAtOrBefore, from: monitor))
         return true
     }
 
@@ -108,7 +111,7 @@ extension ConsoleState {
         let newestTime = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
         let localEnd = newestTime + offset + Self.travelTolerance / .seconds(1)
         let secondsPerDay = 86_400.0
-        // Find the start of the last day on which that time of day is not after the end of the history.
+        // Use the day on which the history ends or, if it ends before that time of day, the day before.
         let localMidnight = ((localEnd - Double(seconds)) / secondsPerDay).rounded(.down) * secondsPerDay
         _ = travel(to: localMidnight + Double(seconds) - offset)
     }

@@ -9,7 +9,8 @@ extension ConsoleState {
         // Any key means that the user has moved on: a refused form no longer reopens, and the welcome message is
         // removed.
         sentForm?.isAwaited = false
-        if let welcome = settings.welcome.take(), status == welcome.status(self) { status = nil }
+        if showsWelcome { status = nil }
+        settings.welcome = nil
         if let opening { return press(key, while: opening) }
         let action = action(for: key)
         if isTooSmall { return performOnTooSmallScreen(action) }
@@ -33,8 +34,9 @@ extension ConsoleState {
             return []
         }
         // A key file may bind `y` to the action that opened the dialog. Holding that key down must not confirm it.
-        if key == "y", dialog.isConfirmedByY, let action, (action.substitute(self) ?? action) == lastAction {
-            return []
+        if key == "y", dialog.isConfirmedByY, let action {
+            let isKeyThatOpenedDialog = (action.substitute(self) ?? action) == lastAction
+            if isKeyThatOpenedDialog { return [] }
         }
         if action == .redraw { return perform(.redraw) }
         if let consoleDialog = dialog as? any ConsoleDialog { return consoleDialog.handle(key, &self) }
@@ -68,7 +70,10 @@ extension ConsoleState {
     /// Inserts pasted text into the open dialog. Without a dialog the text is ignored, so that it cannot act as key
     /// presses.
     mutating func paste(_ text: String) {
-        guard var dialog else { return status = .note("Paste ignored. Press / to filter or : for a command first.") }
+        guard var dialog else {
+            status = .note("Paste ignored. Press / to filter or : for a command first.")
+            return
+        }
         // A single-line field takes only the first line, because any further lines were probably meant for a shell.
         let takesLines = (dialog as? Form)?.focused?.takesLines == true
         dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))

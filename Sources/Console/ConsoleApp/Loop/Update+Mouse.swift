@@ -8,7 +8,8 @@ extension ConsoleState {
     /// cannot confirm anything.
     mutating func handleMouse(_ mouse: MouseEvent) -> [Effect] {
         if mouse.button == .left, mouse.row == ChromeLayout(size).footer, !isTooSmall {
-            return Footer(self, width: size.columns).key(at: mouse.column).map { press($0) } ?? []
+            guard let clickedKey = Footer(self, width: size.columns).key(at: mouse.column) else { return [] }
+            return press(clickedKey)
         }
         guard dialog == nil, opening == nil else { return [] }
         switch mouse.button {

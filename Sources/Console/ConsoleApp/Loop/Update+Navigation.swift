@@ -47,8 +47,8 @@ extension ConsoleState {
         // Keep scrolling until the visible columns change, because scrolling past a hidden column has no visible
         // effect.
         for _ in 0..<maxSteps where tableLayout.places.map(\.index) == previousColumns {
-            let isAtEdge = step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0
-            if isAtEdge { return }
+            let columnsBeyondEdge = step > 0 ? tableLayout.dropped : list.firstColumn
+            if columnsBeyondEdge == 0 { return }
             list.firstColumn += step
         }
     }

@@ -62,7 +62,9 @@ extension ConsoleState {
         case .open(let ref): return open(ref)
         case .enter(let panel, let ref): return enter(panel, at: ref)
         case .reveal(let ref): return reveal(ref)
-        case .travel(let time, let panel): return travel(to: time, orLater: true) ? show(panel) : []
+        case .travel(let time, let panel):
+            let isTimeInHistory = travel(to: time, orLater: true)
+            return isTimeInHistory ? show(panel) : []
         case .perform(let action): return perform(action)
         case .pickVhost(let vhost): return pick(vhost: vhost)
         case .sort(let key): return sort(byKey: key)

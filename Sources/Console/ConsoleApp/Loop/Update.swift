@@ -17,8 +17,8 @@ extension ConsoleState {
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
-    /// How long after a key press or a status message the console keeps redrawing frequently. By then, every short
-    /// timer that either of them started has expired.
+    /// The console keeps redrawing frequently for this long after a key press or a new status message. That is longer
+    /// than any of the short timers that these start.
     private static let settlingTime: Duration = .seconds(6)
 
     /// How often to redraw ages that are shown in seconds. It is slightly more than a second, so that no extra frames
@@ -86,17 +86,20 @@ extension ConsoleState {
 
     /// The next time at which the screen changes without an event. The runner sends a tick no later than that.
     var nextTick: Duration {
-        // A form's preview and the selection's details are requested once the user has paused.
-        let restEndsAt = (dialog is Form ? inputAt : selectedAt) + Self.restTime
-        if restEndsAt > now { return min(now + Self.ageStep, restEndsAt) }
-        guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
-        // A calm screen changes next when its data is old enough for the header to show the age.
-        let outdatedAt = max(now + Self.ageStep, sampledAt + Header.oldAge)
+        let regularTick = now + Self.ageStep
+        // Wake up when the user has paused for long enough to request a form's preview or the selection's details.
+        let lastActivityAt = dialog is Form ? inputAt : selectedAt
+        let restEndsAt = lastActivityAt + Self.restTime
+        if restEndsAt > now { return min(regularTick, restEndsAt) }
+        guard isCalm, let sampledAt = freshness.sampledAt else { return regularTick }
+        // No timer is running, so nothing changes until the data is old enough for the header to show its age.
+        let outdatedAt = max(regularTick, sampledAt + Header.oldAge)
         return showsSeconds ? min(outdatedAt, now + Self.secondsTick) : outdatedAt
     }
 
-    /// Whether the panel may show an age that changes every second. That is so in a detail view, on a broker whose
-    /// queues are listed from their counts, and while the overview or the diagnosis shows a recent problem.
+    /// Whether the panel may show an age that changes every second. Such ages appear in a detail view, on a broker with
+    /// so many queues that only their message counts are listed, and beside a recent problem in the overview or the
+    /// diagnosis.
     private var showsSeconds: Bool {
         if monitor.counted != nil || list.opened != nil { return true }
         guard [.overview, .diagnosis].contains(panel) else { return false }
@@ -111,15 +114,16 @@ extension ConsoleState {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
         guard isIdle, isLive else { return false }
-        if [.messages, .contexts, .events].contains(panel) { return false }
+        let panelChangesBetweenPolls = [.messages, .contexts, .events].contains(panel)
+        if panelChangesBetweenPolls { return false }
         guard monitor.cluster.nodes.allSatisfy(\.isServing), !hasWork else { return false }
         let isUnlockRunningOut = writeGuard.lock.openFor(at: now) != nil
         let hasUnreportedProblems = bell?.hasWaiting ?? false
         return !isUnlockRunningOut && !hasUnreportedProblems
     }
 
-    /// Whether background work is running or a change's unknown result is being checked. Used even while another broker
-    /// is on the screen.
+    /// Whether background work is running, or a change with an unknown result is being checked. If so, this broker
+    /// needs ticks even while another one is on the screen.
     var hasWork: Bool { !activities.isEmpty || !unknownResults.isEmpty }
 
     /// Closes any dialog that prepares a change, because the console has switched to `newEndpoint` and the change was
@@ -146,9 +150,9 @@ extension ConsoleState {
     /// so that the loaded rows are reused.
     mutating func updateList(of panel: PanelID, hasSameObjects: Bool = false) {
         var list = self[panel]
-        list.update(
-            self, preview: panel == self.panel ? typedFilter?.text : nil, frozen: dialog?.freezesRows == true,
-            hasSameObjects: hasSameObjects)
+        let filterBeingTyped = panel == self.panel ? typedFilter?.text : nil
+        let isFrozen = dialog?.freezesRows == true
+        list.update(self, preview: filterBeingTyped, frozen: isFrozen, hasSameObjects: hasSameObjects)
         self[panel] = list
     }
 
@@ -186,7 +190,7 @@ extension ConsoleState {
 
     // MARK: Answers
 
-    /// Passes what a change would affect to the form or the dialog that asked for it.
+    /// Passes the blast radius of a change to the form or dialog that requested it with `ticket`.
     private mutating func receiveBlastRadius(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect]
     {
         // The dialogs need these two values to say how old the figures are.
@@ -235,7 +239,7 @@ extension ConsoleState {
     private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
-        // Only a long-running step, such as a move, is told that it has ended.
+        // Call the `didEnd` callback only for a long-running step, such as a move.
         let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
         bulkRun?.record(result)
         // An undo that has been completed is no longer offered.

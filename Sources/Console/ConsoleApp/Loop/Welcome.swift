@@ -15,9 +15,9 @@ package struct Welcome: Sendable {
     package init(readyLine: String, user: String?, keepsUsers: Bool) {
         let schemes = ["amqp": "amqp", "amqp/ssl": "amqps", "http": "http", "https": "https"]
         addresses = readyLine.split(separator: " ").compactMap { listener in
+            // A listener is written as its name and one address for each node: "amqp=HOST:PORT,HOST:PORT".
             let parts = listener.split { $0 == "=" || $0 == "," }
             guard parts.count > 1, let scheme = schemes[String(parts[0])] else { return nil }
-            // The listener's name is followed by one address for each node.
             let nodeCount = parts.count - 1
             return "\(scheme)://\(parts[1])" + (nodeCount > 1 ? " (node 1 of \(nodeCount))" : "")
         }

@@ -53,8 +53,8 @@ struct Bell: Sendable {
 
     /// The worst problem of the last notification, its status message, and whether that message has been shown yet.
     var line: (call: Call, status: StatusMessage, wasShown: Bool)?
-    /// What the last check saw: the revision of this broker's problems, and when each context last answered. Data that
-    /// has not changed is not checked again.
+    /// The version of the data that was last checked for new problems: the revision of this broker's problems, and the
+    /// time at which each context last answered. The same data is not checked twice.
     var seen: (revision: Int, answers: [Duration?]) = (-1, [])
     /// The brokers by context name. The nil key stands for the broker on the screen.
     private var sources: [String?: Source] = [:]
@@ -63,7 +63,9 @@ struct Bell: Sendable {
     private var notifiedAt: Duration?
 
     /// Nil if notifications are off.
-    init?(_ notify: Notify?) { guard notify?.isOn == true else { return nil } }
+    init?(_ notify: Notify?) {
+        guard let notify, notify.isOn else { return nil }
+    }
 
     /// Whether there are new problems that have not been reported yet.
     var hasWaiting: Bool { appeared != nil }
@@ -79,7 +81,8 @@ struct Bell: Sendable {
     mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
         let alreadyWaiting = Set(source.waiting.map(\.problem.key))
-        // Forget a reported problem only once it has been absent for longer than `memory`.
+        // Forget a reported problem only once it has been absent for longer than `memory`. At this point, `present`
+        // still holds the problems of the previous observation.
         for line in source.present { source.known[line.problem.key]?.seenAt = now }
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
@@ -97,14 +100,18 @@ struct Bell: Sendable {
 
     /// Whether a problem that was just found is older than the console's connection to its broker.
     private static func existedBeforeConnecting(_ problem: Problem, to source: Source, at now: Duration) -> Bool {
-        let grace = problem.kind == .limitReached ? limitGraceSeconds : 0
-        let beganEarlier = problem.begin < source.since / .seconds(1) + grace
-        return beganEarlier && now - source.since < firstLook
+        let connectedAtSeconds: Double = source.since / .seconds(1)
+        let graceSeconds = problem.kind == .limitReached ? limitGraceSeconds : 0
+        let beganBeforeConnecting = problem.begin < connectedAtSeconds + graceSeconds
+        let wasFoundSoonAfterConnecting = now - source.since < firstLook
+        return beganBeforeConnecting && wasFoundSoonAfterConnecting
     }
 
     /// Forgets the other contexts, which are no longer polled.
     mutating func forgetContexts() {
-        if sources.keys.contains(where: { $0 != nil }) { sources = sources.filter { $0.key == nil } }
+        // The nil key stands for the broker on the screen.
+        let hasOtherContexts = sources.keys.contains { $0 != nil }
+        if hasOtherContexts { sources = sources.filter { $0.key == nil } }
     }
 
     /// Whether new problems have been collected for long enough, and the last notification is not too recent.
@@ -181,16 +188,18 @@ extension ConsoleState {
     /// Shows the reported problem as the status message, once, and removes it when the problem ends. It does not
     /// replace a status message that is recent or pending, or that announces a node's failure.
     private mutating func showReportedProblem(_ bell: inout Bell) {
-        guard let line = bell.line else { return }
-        guard bell.isPresent(line.call) else {
-            if status == line.status { status = nil }
+        guard let report = bell.line else { return }
+        let problemStillExists = bell.isPresent(report.call)
+        guard problemStillExists else {
+            if status == report.status { status = nil }
             bell.line = nil
             return
         }
-        let canReplaceStatus =
-            status?.outcome != .pending && status != failover.incidentStatus && now - statusAt >= Self.statusReadingTime
-        guard !line.wasShown, status == nil || canReplaceStatus else { return }
-        status = line.status
+        let isStatusImportant = status?.outcome == .pending || status == failover.incidentStatus
+        let hadTimeToRead = now - statusAt >= Self.statusReadingTime
+        let canReplaceStatus = hadTimeToRead && !isStatusImportant
+        guard !report.wasShown, status == nil || canReplaceStatus else { return }
+        status = report.status
         bell.line?.wasShown = true
     }
 }

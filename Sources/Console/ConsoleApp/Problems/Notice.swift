@@ -12,7 +12,7 @@ struct Notice: Hashable, Sendable {
 
     /// The contexts that have the problems.
     let contexts: [String]
-    /// The number of problems.
+    /// The number of problems, including those beyond the limit of ``lines``.
     let count: Int
     /// One line for each of the worst problems, prefixed with the name of its context.
     let lines: [String]

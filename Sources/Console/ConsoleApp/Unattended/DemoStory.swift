@@ -12,7 +12,6 @@ import WarrenTerminal
 ///
 /// Each step waits until the broker reports the expected state, so a slow machine runs the same steps.
 package struct DemoStory {
-    /// Says which step failed, and why.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
     }

@@ -75,7 +75,7 @@ package final class UnattendedConsole {
         polling = Task { await client.run() }
     }
 
-    /// Ends the polling.
+    /// Stops polling the broker, and cancels any long-running change.
     package func close() {
         session.stop(&state)
         polling.cancel()
@@ -98,7 +98,7 @@ package final class UnattendedConsole {
         return try await plan(copy.purge(inPlaceOf: purge), by: .purgeQueue)
     }
 
-    /// Reads what a declaration would create.
+    /// Prepares the declaration of a queue, and reads its side effects from the broker. Nothing is changed yet.
     ///
     /// - Throws: `Form.Problem` for settings that the broker would refuse, ``Refusal``, and the endpoint's error.
     package func planDeclaration(of order: QueueOrder) async throws -> Plan {

@@ -34,9 +34,11 @@ package struct Footer {
     /// Each hint with the column where it begins.
     private var placedHints: [(hint: KeyHint, column: Int)] {
         var placedHints: [(hint: KeyHint, column: Int)] = []
-        // The hints at the right end one column before the edge. The last hint's gap lies outside that.
-        let rightStart = right.reduce(width + 1) { $0 - Self.width($1) }
-        for (hints, start) in [(left, 1), (right, rightStart)] {
+        // One column stays blank at each edge of the screen. The last hint at the right needs no gap after it.
+        let margin = 1
+        let rightWidth = right.reduce(0) { $0 + Self.width($1) } - Self.gap
+        let rightStart = width - margin - rightWidth
+        for (hints, start) in [(left, margin), (right, rightStart)] {
             var pen = start
             for hint in hints {
                 placedHints.append((hint, pen))

@@ -36,6 +36,8 @@ package struct StatusMessage: Hashable, Sendable {
             case .failed: ("!", .critical)
             case .note: ("·", .dim)
             }
-        return Footnote(text, role == .good ? .text : role, sign: (sign, role))
+        // A success colours only its sign.
+        let textRole: ThemeRole = role == .good ? .text : role
+        return Footnote(text, textRole, sign: (sign, role))
     }
 }

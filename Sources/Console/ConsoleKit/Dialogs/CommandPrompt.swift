@@ -4,7 +4,7 @@ package import WarrenTerminal
 package protocol CommandCompleting {
     /// The possible completions of a line, in order.
     func completions(of line: String) -> [String]
-    /// Whether a space and an argument follow a command's name.
+    /// Whether the command with this name takes an argument. If so, completing its name also appends a space.
     func takesArgument(_ name: String) -> Bool
 }
 
@@ -35,7 +35,6 @@ package struct CommandPrompt: Hashable, Sendable {
     private var recall: Recall?
     private let history: [String]
 
-    /// Creates a prompt with an empty line.
     package init(history: CommandHistory = CommandHistory()) { self.history = history.lines }
 
     /// Edits, completes or recalls the line for a key press, and returns what happens to the prompt.
@@ -98,8 +97,13 @@ package struct CommandPrompt: Hashable, Sendable {
         let current = recall ?? Recall(place: history.count, draft: field.text)
         let place = current.place + step
         guard place >= 0, place <= history.count else { return }
-        recall = place < history.count ? Recall(place: place, draft: current.draft) : nil
-        field = TextField(text: place < history.count ? history[place] : current.draft)
+        if place == history.count {
+            recall = nil
+            field = TextField(text: current.draft)
+        } else {
+            recall = Recall(place: place, draft: current.draft)
+            field = TextField(text: history[place])
+        }
     }
 }
 

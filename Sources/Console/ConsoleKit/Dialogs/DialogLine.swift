@@ -47,7 +47,7 @@ package enum DialogLine {
     ) {
         var visibleLines = fit(lines, rows: rows)
         let textLines = lines.filter(\.isText)
-        // The other lines stay in place on every page. Only these positions are filled with the page's text.
+        // Only the lines of text change from page to page. Fields, choices and buttons stay in place.
         let textSlots = visibleLines.indices.filter { visibleLines[$0].isText }
         let hiddenCount = textLines.count - textSlots.count
         guard hiddenCount > 0 else { return (visibleLines, nil) }
@@ -81,7 +81,8 @@ package enum DialogLine {
             }
             guard let focus = lines.firstIndex(where: \.isFocusedChoice) else {
                 // No choice has the focus, so give up the remaining text. If that is not enough, scroll the fields.
-                return linesAroundFocus(fit(removing: textIndices, from: lines, rows: rows), rows: rows)
+                let linesWithLessText = fit(removing: textIndices, from: lines, rows: rows)
+                return linesAroundFocus(linesWithLessText, rows: rows)
             }
             let otherChoices = lines.indices.filter { $0 != focus && lines[$0].isChoice }
             guard let farthest = otherChoices.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
@@ -94,15 +95,18 @@ package enum DialogLine {
     private static func linesAroundFocus(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
         let lastStart = max(0, lines.count - rows)
-        let first = focus.map { max(0, min($0 - rows / 2, lastStart)) } ?? lastStart
+        let centredStart = focus.map { $0 - rows / 2 } ?? lastStart
+        let first = max(0, min(centredStart, lastStart))
         return Array(lines.dropFirst(first).prefix(rows))
     }
 
     /// Removes up to three remaining lines of text, for a very short screen. `texts` holds their indices. The second
     /// line, which names the vhost and the endpoint, is removed first, and the first line last.
     private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
-        let removalOrder = [1, 2, 0].filter(texts.indices.contains).map { texts[$0] }
-        let removedIndices = removalOrder.prefix(lines.count - rows)
+        let secondThirdFirst = [1, 2, 0]
+        let removalOrder = secondThirdFirst.filter(texts.indices.contains).map { texts[$0] }
+        let excessCount = lines.count - rows
+        let removedIndices = removalOrder.prefix(excessCount)
         return lines.indices.filter { !removedIndices.contains($0) }.map { lines[$0] }
     }
 
@@ -242,7 +246,8 @@ extension Canvas {
         // The header, the status message and the footer are not dimmed, because they still apply while a dialog is
         // open.
         let chrome = ChromeLayout(size)
-        restyle(Rect(size).top(chrome.status).below(chrome.tabs), .border)
+        let tabsAndPanel = Rect(size).top(chrome.status).below(chrome.tabs)
+        restyle(tabsAndPanel, .border)
         let box = DialogBox(title: title, style: style(.dialog), titleStyle: style(.title, on: .dialog))
         draw { _ = box.draw(into: &$0, area: area) }
         let row = area.endRow - 1
@@ -253,8 +258,9 @@ extension Canvas {
     /// Writes the broker's name at the right of a dialog's bottom border.
     private mutating func putDialogBadge(_ badge: DialogBadge, inBorderOf area: Rect) {
         let row = area.endRow - 1
-        // The text around the name takes five columns, and a corner and a dash take two on each side.
-        let maxNameWidth = max(1, area.columns - 5 - 2 * 2)
+        // The shortest border around the name is "╰─ on NAME ─╯".
+        let decorationWidth = "╰─ on ".count + " ─╯".count
+        let maxNameWidth = max(1, area.columns - decorationWidth)
         let text = " on \(TextWidth.cutMiddle(badge.name, maxNameWidth)) "
         let column = area.endColumn - 2 - TextWidth.of(text)
         if let role = badge.role {

@@ -13,7 +13,7 @@ extension Key {
         }
     }
 
-    /// The key with a ``shortName``; nil if there is none.
+    /// The inverse of ``shortName``; nil if no key has that name.
     init?(shortName: String) {
         let arrows: [Key] = [.up, .down, .left, .right]
         guard let key = arrows.first(where: { $0.shortName == shortName }) ?? Key(name: shortName) else { return nil }

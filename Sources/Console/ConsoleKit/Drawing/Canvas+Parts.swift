@@ -1,7 +1,6 @@
 package import WarrenTerminal
 
 extension Canvas {
-    /// Draws a field for typing.
     package mutating func put(field: TextField, column: Int, row: Int, width: Int, isFocused: Bool = true) {
         let style = style(.input)
         draw { field.draw(into: &$0, column: column, row: row, width: width, style: style, hasFocus: isFocused) }

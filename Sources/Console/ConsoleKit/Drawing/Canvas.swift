@@ -1,6 +1,6 @@
 package import WarrenTerminal
 
-/// A frame that is drawn on with the roles of a theme instead of colours.
+/// A frame to draw on. Callers choose a ``ThemeRole`` instead of a colour, and the theme supplies the colour.
 package struct Canvas {
     package private(set) var frame: Frame
     package let theme: Theme
@@ -52,7 +52,7 @@ package struct Canvas {
         return width
     }
 
-    /// Fills an area with blanks of a role.
+    /// Clears an area, by filling it with spaces in the style of `role`.
     package mutating func fill(_ area: Rect, _ role: ThemeRole) { frame.fill(area, style: theme.style(role)) }
 
     /// Draws a line across the screen.
@@ -82,7 +82,6 @@ package struct Canvas {
 }
 
 extension Theme {
-    /// The terminal style of a role.
     package func style(_ role: ThemeRole) -> Style {
         let look = self[role]
         var attributes: Attributes = []

@@ -11,7 +11,7 @@ package enum ChartUnit {
     var isRate: Bool { self == .perSecond || self == .bytesPerSecond }
     /// The smallest change that is shown as a trend: ten messages, or half a message per second.
     private var minChange: Double { isRate ? 0.5 : 10 }
-    /// The smallest range of a scale, so that a small change looks small.
+    /// The minimum distance from the bottom to the top of a scale. It keeps a tiny change from filling the whole chart.
     var minRange: Double { self == .count ? 2 * minChange : 1 }
 
     /// Whether the values have changed by more than ordinary noise.

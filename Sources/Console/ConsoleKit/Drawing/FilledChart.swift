@@ -29,7 +29,7 @@ package struct FilledChart {
         return (factors.first { $0 * power >= highest } ?? 10) * power
     }
 
-    /// Fills an area with the last values that fit.
+    /// Draws one bar in each column of `area`. If there are more values than columns, the oldest are left out.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
         let barStyle = canvas.style(role, on: background)

@@ -10,7 +10,7 @@ package struct LineChart {
     /// The code point of the braille pattern without dots.
     private static let blankPattern: UInt32 = 0x2800
 
-    /// The dots that are set in a cell, and the index of the line whose colour it has.
+    /// One terminal cell of the chart: its braille dots as bits, and the index of the line that decides its colour.
     private typealias DotCell = (dots: UInt32, line: Int)
 
     /// Values count as a spike if they are more than `spikeFactor` times as high as the usual values, and cover at most
@@ -47,7 +47,7 @@ package struct LineChart {
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
         let maxSpikeLength = max(1, values.count / spikeShare)
-        // The highest value that remains when as many values are left out as a spike may have.
+        // Find the usual peak by ignoring the `maxSpikeLength` highest values, which may belong to a spike.
         let usualPeak = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
         let threshold = base + (usualPeak - base) * spikeFactor
         let spikeIndices = values.indices.filter { values[$0] > threshold }
@@ -88,7 +88,9 @@ package struct LineChart {
             guard let y else { continue }
             // Fill in the dots between the previous value and this one, so that a steep change is a continuous
             // line.
-            let startY = previousY.map { $0 + (y - $0).signum() } ?? y
+            let fromY = previousY ?? y
+            let stepTowardsY = (y - fromY).signum()
+            let startY = fromY + stepTowardsY
             for dotY in min(startY, y)...max(startY, y) {
                 let cell = dotY / Self.dotsDown * area.columns + x / Self.dotsAcross
                 let dot = Self.dots[x % Self.dotsAcross][dotY % Self.dotsDown]

@@ -17,7 +17,7 @@ extension Canvas {
         return pen
     }
 
-    /// Draws a dimmed message in place of an empty list.
+    /// Draws the dimmed message that an empty list shows, such as "There are no queues", wrapped to the canvas.
     package mutating func putEmpty(_ text: String, from row: Int = 0) {
         for (offset, line) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
             put(line, .dim, column: 0, row: row + offset)

@@ -1,12 +1,12 @@
 package import WarrenTerminal
 
-/// Related figures with their names and latest values, and one chart of their history.
+/// A line chart of related figures, under a legend that shows the name and the latest value of each.
 package struct Plot {
     package struct Line {
         let name: String
         let latest: Double?
         let role: ThemeRole
-        /// Returns `count` values that cover the span, the oldest first.
+        /// Returns `count` values that are spread over the time that the chart shows, the oldest first.
         let values: (_ count: Int) -> [Double?]
 
         package init(_ name: String, _ latest: Double?, _ role: ThemeRole, values: @escaping (Int) -> [Double?]) {
@@ -148,7 +148,8 @@ package struct TimeAxis {
         let columnsPerLabel = 24
         let parts = max(1, area.columns / columnsPerLabel)
         for part in 0...parts {
-            let text = label(span.length * (parts - part) / parts)
+            let age = span.length * (parts - part) / parts
+            let text = label(age)
             let width = TextWidth.of(text)
             let column = area.column + (area.columns - width) * part / parts
             // Leave out a label that a mark would cover or touch, because it would read as a different time.

@@ -4,7 +4,7 @@ extension Rect {
     /// The first `count` rows of the area, or the whole area if it has fewer rows.
     package func top(_ count: Int) -> Rect { Rect(column: column, row: row, columns: columns, rows: min(count, rows)) }
 
-    /// The area without its first rows.
+    /// The area without its first `count` rows.
     package func below(_ count: Int) -> Rect {
         Rect(column: column, row: row + count, columns: columns, rows: rows - count)
     }

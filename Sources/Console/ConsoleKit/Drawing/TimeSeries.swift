@@ -81,14 +81,18 @@ package enum ChartSpan: String, CaseIterable, Sendable {
     private static func interpolated(at limit: Double, _ samples: [(time: Double, value: Double?)], next: Int)
         -> Double?
     {
-        guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
+        guard next > 0, let value = samples[next - 1].value else { return nil }
+        let time = samples[next - 1].time
         // Estimate the sampling interval from the two samples before the bucket or, at the start of the series,
         // from the second and third samples.
         let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
         let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
         let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
         // After the last sample, repeat its value until it is too old.
-        guard next < samples.count else { return limit - time <= maxGap ? value : nil }
+        guard next < samples.count else {
+            let age = limit - time
+            return age <= maxGap ? value : nil
+        }
         let gap = samples[next].time - time
         guard gap <= maxGap, let nextValue = samples[next].value else { return nil }
         return value + (nextValue - value) * (limit - time) / gap

@@ -19,7 +19,7 @@ package struct TitledBox {
     package var note: String?
     /// The box with the focus has a bright border.
     package var isFocused: Bool
-    /// The role of the title if it shows a state, as the title of a node does.
+    /// Overrides the title's colour, for example to show the state of a node.
     package var titleRole: ThemeRole?
     package var noteRole: ThemeRole
 
@@ -72,9 +72,8 @@ package struct TitledBox {
         // The title makes room for the count, but keeps at least half of the border.
         let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(countText)))
         var pen = area.column + 2
-        if !name.isEmpty {
-            pen += canvas.put(" \(name) ", titleRole ?? (isFocused ? .title : .header), column: pen, row: top)
-        }
+        let defaultRole: ThemeRole = isFocused ? .title : .header
+        if !name.isEmpty { pen += canvas.put(" \(name) ", titleRole ?? defaultRole, column: pen, row: top) }
         if pen + TextWidth.of(countText) < right { pen += canvas.put(countText, .dim, column: pen, row: top) }
         // The key needs a space on each side, and a dash before and after it.
         if let key, pen + TextWidth.of(key) + 4 <= right { canvas.put(" \(key) ", .key, endingAt: right - 1, row: top) }

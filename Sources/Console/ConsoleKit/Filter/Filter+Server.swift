@@ -2,9 +2,8 @@ package import WarrenPattern
 
 /// The part of a filter that a broker can apply itself: a text or a regular expression for names, ignoring letter case.
 package struct ServerNameFilter: Hashable, Sendable {
-    /// The text or the regular expression. An empty string matches every name.
+    /// An empty string matches every name.
     package let text: String
-    /// Whether `text` is a regular expression.
     package let isRegex: Bool
 
     package init(text: String = "", isRegex: Bool = false) {
@@ -37,7 +36,6 @@ extension Filter {
 }
 
 extension FilterTerm {
-    /// Whether a server can apply it.
     fileprivate var goesToServer: Bool {
         switch test {
         case .contains: true
@@ -48,10 +46,11 @@ extension FilterTerm {
 
     /// The term as a lookahead of a regular expression: `(?=.*text)`, or `(?!.*text)` if it is inverted.
     fileprivate var lookahead: String {
+        let opening = isInverse ? "(?!" : "(?="
         switch test {
-        case .contains(let text): "(?\(isInverse ? "!" : "=").*\(Self.escaped(text)))"
-        case .matches(let pattern, _): "(?\(isInverse ? "!" : "=").*(?:\(pattern.portableText)))"
-        case .field: ""
+        case .contains(let text): return "\(opening).*\(Self.escaped(text)))"
+        case .matches(let pattern, _): return "\(opening).*(?:\(pattern.portableText)))"
+        case .field: return ""
         }
     }
 

@@ -40,17 +40,19 @@ package struct Filter<Item>: Sendable {
         let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
         let fields = columns.filter { $0.field != nil }
         terms = try Self.parser(fields: fields, columns: columns).terms(of: text)
-        // These are the accessors that comparisons, text terms and regular expressions read, in that order.
+        // Collect the accessors that each kind of term reads: `compared` for comparisons such as `ready>0`, `searched`
+        // for plain text, and `matched` for regular expressions.
         let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { column in
-            let showsText = column.isShown && column.kind == .text
-            return searchesColumns ? column.isSearched || showsText : column.isSearched
+            if column.isSearched { return true }
+            return searchesColumns && column.isShown && column.kind == .text
         }.compactMap { $0.value }
         // Without `searchesColumns`, match regular expressions against the name only. An expression such as `\D` must
         // select the same rows here as on the broker, which sees only names.
         let matched = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
         let termTests = terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }
+        // An item fails as soon as one term is false.
         test = Self.join(termTests[...], decidedBy: false)
     }
 
@@ -64,7 +66,7 @@ package struct Filter<Item>: Sendable {
             })
     }
 
-    /// Whether everything passes.
+    /// Whether the filter has no terms, so that every item passes.
     package var isEmpty: Bool { terms.isEmpty }
 
     /// The search text, if the filter consists of a single plain text term; otherwise nil.
@@ -74,11 +76,11 @@ package struct Filter<Item>: Sendable {
     }
 
     /// Whether an item passes. `budget` limits the work of regular expressions, and is shared by all items of a list.
-    /// - Throws: If an expression reaches the limit of matching.
+    /// - Throws: If matching a regular expression takes too much work.
     package func passes(_ item: Item, budget: inout Pattern.Budget) throws -> Bool { try test(item, &budget) }
 
-    /// The items that pass.
-    /// - Throws: If an expression reaches the limit of matching.
+    /// The items that pass the filter.
+    /// - Throws: If matching a regular expression takes too much work.
     package func passing(_ items: [Item]) throws -> [Item] {
         var budget = Pattern.Budget()
         return try isEmpty ? items : items.filter { try passes($0, budget: &budget) }
@@ -132,6 +134,7 @@ package struct Filter<Item>: Sendable {
     /// Combines tests into one that stops at the first test to return `result`. That is an "or" if `result` is true,
     /// and an "and" if it is false. Splitting the tests in halves keeps the call stack shallow.
     private static func join(_ tests: ArraySlice<Test>, decidedBy result: Bool) -> Test {
+        // With no tests at all, an "or" is false and an "and" is true.
         guard tests.count > 1 else { return tests.first ?? { @Sendable _, _ in !result } }
         let first = join(tests.prefix(tests.count / 2), decidedBy: result)
         let second = join(tests.dropFirst(tests.count / 2), decidedBy: result)
@@ -168,9 +171,11 @@ extension String {
         // second.
         let asciiResult = text.withUTF8 { text in
             needle.withUTF8 { needle -> Bool? in
+                // Both are ASCII if no byte has its highest bit set.
                 let isASCII = (text.reduce(0, |) | needle.reduce(0, |)) < 128
                 guard isASCII else { return nil }
-                return (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
+                let possibleStarts = 0..<Swift.max(0, text.count - needle.count + 1)
+                return possibleStarts.contains { start in
                     needle.indices.allSatisfy { lower(text[start + $0]) == lower(needle[$0]) }
                 }
             }
@@ -184,14 +189,15 @@ struct FilterTerm: Hashable, Sendable {
     enum Test: Hashable, Sendable {
         /// The name contains a text.
         case contains(String)
-        /// The name matches an expression. A text with `*` is searched for in the same columns as a plain text.
+        /// The name matches a regular expression. With `isWildcard`, the user typed a text containing `*`, which is
+        /// searched for in the same columns as a plain text.
         case matches(Pattern, isWildcard: Bool = false)
         /// Compares a field or a column with a value. The index refers to the list of all fields followed by all
         /// columns.
         case field(Int, FilterComparison, FilterValue)
     }
 
-    /// Whether the condition must not hold.
+    /// Whether the term is negated by a leading `!`.
     var isInverse: Bool
     var test: Test
 }

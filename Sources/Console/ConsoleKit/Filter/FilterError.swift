@@ -2,9 +2,8 @@
 package struct FilterError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The position in the text, counted in characters from 1.
     package var column: Int
-    /// What is wrong there.
     package var problem: String
-    /// What is expected there.
+    /// What would be valid at that position, such as "a regular expression".
     package var expected: String
 
     /// The whole message, in the form `column 7: PROBLEM; expected EXPECTED`.

@@ -50,7 +50,8 @@ struct FilterParser {
         for (offset, character) in text.enumerated() {
             let column = offset + 1
             if character == "\"" {
-                openQuoteColumn = openQuoteColumn == nil ? column : nil
+                let isOpeningQuote = openQuoteColumn == nil
+                openQuoteColumn = isOpeningQuote ? column : nil
                 wordColumn = wordColumn ?? column
             } else if openQuoteColumn == nil, character.isWhitespace {
                 if let wordColumn { words.append((word[...], wordColumn)) }
@@ -133,11 +134,10 @@ struct FilterParser {
         let name = string(word[..<operatorRange.lowerBound])
         let index = try indexOfField(name, before: operatorText, column: word[word.startIndex].column)
         let kind = (fields + columns)[index].kind
+        let isNumeric = kind == .number || kind == .bytes
         // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
         // a field that is not a number or a size.
-        guard let comparison = FilterComparison(rawValue: operatorText),
-            !comparison.isOrder || kind == .number || kind == .bytes
-        else {
+        guard let comparison = FilterComparison(rawValue: operatorText), isNumeric || !comparison.isOrder else {
             throw FilterError(
                 column: word[operatorRange.lowerBound].column,
                 problem: "'\(name)' is not a number and cannot use '\(operatorText)'",
@@ -159,7 +159,7 @@ struct FilterParser {
         return operatorStart..<operatorEnd
     }
 
-    /// The index of a name among the fields followed by the columns. The other arguments are for the error.
+    /// The index in `fields + columns` of the one called `name`. The other arguments are used only in the error.
     private func indexOfField(_ name: String, before operatorText: String, column start: Int) throws(FilterError) -> Int
     {
         let fieldNames = fields.compactMap(\.names.first).joined(separator: ", ")
@@ -224,9 +224,9 @@ extension FilterValue {
         let unsigned = digits.hasPrefix("-") ? digits.dropFirst() : digits[...]
         let maxLength = 18
         let isPlainDecimal = unsigned.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-        guard isPlainDecimal, unsigned.first != ".", unsigned.last != ".", unsigned.utf8.count <= maxLength,
-            let value = Double(digits)
-        else { return nil }
+        let hasPointAtEdge = unsigned.first == "." || unsigned.last == "."
+        guard isPlainDecimal, !hasPointAtEdge, unsigned.utf8.count <= maxLength else { return nil }
+        guard let value = Double(digits) else { return nil }
         return value * scale
     }
 }

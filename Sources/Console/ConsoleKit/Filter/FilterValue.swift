@@ -5,7 +5,6 @@ package enum FilterKind: Hashable, Sendable {
     case number
     /// A number of bytes; k, M, G are powers of 1024, as the tables show sizes.
     case bytes
-    /// Yes or no.
     case flag
 
     /// Describes the valid values of this kind, for error messages.
@@ -26,7 +25,6 @@ package enum FilterValue: Hashable, Sendable {
     case flag(Bool)
 }
 
-/// How a field is compared.
 enum FilterComparison: String, CaseIterable, Sendable {
     case equal = "="
     case notEqual = "!="

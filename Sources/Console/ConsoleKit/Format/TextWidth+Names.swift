@@ -36,7 +36,8 @@ extension TextWidth {
         return cutNames
     }
 
-    /// The indices of names that look the same after they were cut, although not all of them are equal.
+    /// Groups of indices whose names look the same after cutting. A group is left out if its names were identical
+    /// anyway.
     private static func ambiguousGroups(_ names: [String], cutTo cutNames: [String]) -> [[Int]] {
         Dictionary(grouping: names.indices) { cutNames[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
     }
@@ -45,10 +46,11 @@ extension TextWidth {
     private static func cutFromFirstDifference(_ names: [String], _ width: Int) -> [String] {
         let lengthsSharedWithFirst = names.map { name in zip(names[0], name).prefix { $0 == $1 }.count }
         let sharedLength = lengthsSharedWithFirst.min() ?? 0
-        // Some shared letters make the difference readable. They get a third of the room between the two ellipses.
+        // Keep a few of the shared letters as context. They get a third of the width that two ellipses leave.
         let leadIn = (width - 2) / 3
         let start = max(0, sharedLength - leadIn)
-        return names.map { cutEnd((start == 0 ? "" : "…") + $0.dropFirst(start), width) }
+        let leadingEllipsis = start == 0 ? "" : "…"
+        return names.map { cutEnd(leadingEllipsis + $0.dropFirst(start), width) }
     }
 }
 
@@ -64,7 +66,7 @@ private struct SharedParts {
         names = Set(all)
         let endings = Set(names.map { Self.lastPart(of: $0) })
         let shareOneEnding = names.count > 1 && endings.count == 1
-        ending = shareOneEnding ? endings.first ?? nil : nil
+        ending = shareOneEnding ? names.first.flatMap { Self.lastPart(of: $0) } : nil
         for name in names {
             for index in Self.separators(in: name) { beginnings[name[...index], default: 0] += 1 }
         }

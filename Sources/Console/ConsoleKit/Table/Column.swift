@@ -20,7 +20,7 @@ package struct Column<Item>: Sendable {
     /// Reads the value to sort by, compare and export, which is nil if the broker does not provide it. A `picture`
     /// column has no such accessor.
     let value: Value?
-    /// Makes the text of a cell for a width.
+    /// Formats an item's cell, given the width of the column.
     package private(set) var text: @Sendable (Item, _ width: Int) -> String
     /// Chooses the colour of a cell. The table asks only for the rows on the screen.
     private(set) var role: Read<ThemeRole> = { _ in .text }
@@ -41,8 +41,8 @@ package struct Column<Item>: Sendable {
 
     /// The title without abbreviations.
     package var wholeTitle: String { ColumnWords.whole[title] ?? title }
-    /// Whether the length of its cells is not known beforehand. That applies to text, and to any column that is hidden
-    /// while it is empty.
+    /// Whether the table must measure this column's cells to size it. That applies to text columns, and to any column
+    /// that is hidden while it is empty.
     var holdsText: Bool {
         if layout.hidesIfEmpty { return true }
         return kind == .text && !layout.isChart
@@ -60,13 +60,15 @@ package struct Column<Item>: Sendable {
         let keys = items.map { value?($0) ?? (kind == .text ? .text("") : nil) }
         let sortedIndices = items.indices.sorted { leftIndex, rightIndex in
             guard keys[leftIndex] != keys[rightIndex] else { return leftIndex < rightIndex }
-            // The keys differ from here on, so `!= descending` reverses their order if `descending` is set.
+            let isInAscendingOrder: Bool
             switch (keys[leftIndex], keys[rightIndex]) {
-            case (.text(let left)?, .text(let right)?): return (left < right) != descending
-            case (.number(let left)?, .number(let right)?): return (left < right) != descending
-            case (.flag?, .flag(let right)?): return right != descending
+            case (.text(let left)?, .text(let right)?): isInAscendingOrder = left < right
+            case (.number(let left)?, .number(let right)?): isInAscendingOrder = left < right
+            case (.flag(let left)?, .flag(let right)?): isInAscendingOrder = !left && right
+            // A missing value comes last in both directions.
             case (_, let right): return right == nil
             }
+            return descending ? !isInAscendingOrder : isInAscendingOrder
         }
         return sortedIndices.map { items[$0] }
     }
@@ -87,7 +89,6 @@ struct ColumnLayout {
     var isChart = false
     /// Whether abbreviations in the cells are spelled out as words when there is room.
     var isSpelled = false
-    /// Whether the column is placed before the name.
     var isBeforeName = false
     /// Whether the column is left out while all its cells are empty.
     var hidesIfEmpty = false
@@ -126,7 +127,6 @@ extension Column {
         Self(title, width, priority, meaning, .text, { read($0).map(FilterValue.text) }, read)
     }
 
-    /// A column of whole numbers.
     package static func count(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
@@ -144,7 +144,6 @@ extension Column {
         }
     }
 
-    /// A column of sizes in bytes.
     package static func bytes(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
@@ -208,7 +207,7 @@ extension Column {
         with { $0.field = (name, meaning ?? self.meaning) }
     }
 
-    /// Sets the ``id``, in lower case with dashes.
+    /// Sets the identifier under which the user's preferences store this column. Write it in lower case with dashes.
     package func id(_ id: String) -> Self { with { $0.explicitID = id } }
 
     /// Makes a filter search this column for text, even if the column is not shown.

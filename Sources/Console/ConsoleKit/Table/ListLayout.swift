@@ -26,7 +26,7 @@ package struct ListLayout: Hashable, Sendable {
         return rows >= 9 ? 3 : 0
     }
 
-    /// The layout for `count` rows in a panel of a size.
+    /// Lays out a list of `count` rows in a panel that has the given size.
     package init(_ size: Size, count: Int) {
         let previewRows = Self.reservedRows(inPanelOf: size.rows)
         // The two borders and the column headers take three rows.

@@ -1,6 +1,6 @@
 package import WarrenTerminal
 
-/// The explanation of a row for the user.
+/// One or two sentences that explain the selected row of a list, or why a list is empty.
 package struct RowDescription: Hashable {
     package var text: String
     /// A second sentence, shown if there is room.

@@ -7,8 +7,8 @@ import WarrenTerminal
 /// `widths` has one element for each place, and `width` is the width of the whole table. All widths are in cells.
 extension Table {
     private static var standardWidth: Int { 80 }
-    /// The minimum table width at which the main columns, whose priority number is at most ``mainPriority``, are kept
-    /// even if names must be truncated to make room for them.
+    /// In a table that is at least this wide, the main columns are kept even if names must be truncated to make room. A
+    /// main column is one whose priority number is at most ``mainPriority``.
     private static var narrowWidth: Int { 70 }
     private static var mainPriority: Int { 1 }
     /// The maximum width to which a text column may grow at the expense of other columns.
@@ -25,8 +25,8 @@ extension Table {
     private static var nameShareDeduction: Int { 20 }
     /// A column before the name may grow to `width / leadingShareDivisor` cells: 10 in a table of 120.
     private static var leadingShareDivisor: Int { 12 }
-    /// The maximum declared width at which a text column keeps that width even if its texts are shorter, so that the
-    /// table does not shift when a state changes. A wider text column may shrink to fit its texts.
+    /// A text column that is declared wider than this may shrink to fit its texts. A narrower one keeps its width, so
+    /// that the table does not shift when a state changes.
     private static var maxFixedTextWidth: Int { 12 }
 
     /// The width of the longest text in the column at `index`; 0 if that column holds no text.
@@ -88,10 +88,10 @@ extension Table {
             return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
         let priorities = dropPriorities(dropsFromRight: dropsFromRight)
-        while spareWidth(widths, visiblePlaces, width: width) < 0,
-            let leastImportant = visiblePlaces.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
-            priorities[leastImportant] > 0
-        {
+        while spareWidth(widths, visiblePlaces, width: width) < 0 {
+            // Among columns with the same priority, the rightmost is the least important.
+            let nextToDrop = visiblePlaces.max { (priorities[$0], $0) < (priorities[$1], $1) }
+            guard let leastImportant = nextToDrop, priorities[leastImportant] > 0 else { break }
             visiblePlaces.removeAll { $0 == leastImportant }
         }
         return visiblePlaces
@@ -245,11 +245,14 @@ extension Table {
                 spare -= extra
             }
         }
+        // First widen only the name column, to its longest name.
         widen { column, longest, _ in column.isName ? longest : 0 }
         let textsAfterNumbers = zip(visiblePlaces, visiblePlaces.dropFirst())
             .filter { left, right in columns[order[left]].alignsRight && !columns[order[right]].alignsRight }
+        // Each indent takes one of the spare cells.
         let indentedPlaces = textsAfterNumbers.prefix(spare).map { _, textPlace in textPlace }
         spare -= indentedPlaces.count
+        // Then widen the truncated texts, then the charts, and last pad every column.
         widen { _, longest, _ in longest }
         widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }
         widen { _, _, currentWidth in currentWidth + Self.maxPadding }

@@ -82,6 +82,7 @@ package struct Table<Item> {
         isMarked: (Item) -> Bool = { _ in false }, _ canvas: inout Canvas
     ) {
         guard area.rows > 0, area.columns > 0 else { return }
+        // Going through the iterator reads each item only once, even if `items` is lazy.
         let visibleItems = Array(IteratorSequence(items.makeIterator()).prefix(area.rows - 1))
         let places = layout(width: area.columns).places
         canvas.fill(area.top(1), .header)
@@ -111,7 +112,9 @@ package struct Table<Item> {
             canvas.put(fittedText, role, column: area.column + place.column + indent, row: area.row + row)
         }
         let mark = sortMark(of: place.index)
-        put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
+        let header = TextWidth.cutEnd(place.title, width - mark.count) + mark
+        let isSortColumn = !mark.isEmpty
+        put(header, isSortColumn ? .title : .header, row: 0)
         let texts = cellTexts(at: place, items)
         for (row, item) in items.enumerated() {
             put(texts[row], isOld ? .stale : column.role(item), row: 1 + row)
@@ -143,6 +146,7 @@ package struct Table<Item> {
         let selection = canvas.style(.selection)
         canvas.draw { frame in
             frame.restyle(row) { style in
+                // Where the selection has the terminal's default colour, the cell keeps its own.
                 if style.foreground == text.foreground, selection.foreground != .default {
                     style.foreground = selection.foreground
                 }

@@ -2,7 +2,6 @@
 package struct TableExport: Hashable, Sendable {
     /// The kind of objects in the table, such as "queues". It is used in the file name.
     package var name: String
-    /// The column headers.
     package var heads: [String]
     /// The rows, with a cell for each column. A cell is empty if the broker does not provide its value.
     package var rows: [[String]]

@@ -1,6 +1,6 @@
 /// The colours of the console.
 package struct Theme: Hashable, Sendable {
-    /// How one role looks.
+    /// The colours and text attributes that a theme gives to one ``ThemeRole``.
     package struct Look: Hashable, Sendable {
         package var foreground: ThemeColor
         package var background: ThemeColor

@@ -8,11 +8,8 @@ package struct ThemeColor: Hashable, Sendable {
     /// The index in ``names`` if this is one of the terminal's own colours. Its red, green and blue are then unknown,
     /// and set to 0.
     package private(set) var namePlace: Int?
-    /// Red, 0 to 255.
     package var red: UInt8
-    /// Green, 0 to 255.
     package var green: UInt8
-    /// Blue, 0 to 255.
     package var blue: UInt8
 
     /// The colour written as `#rrggbb`; `nil` for any other text.

@@ -10,15 +10,15 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     case title
     /// Column headers and labels.
     case header
-    /// Lines between parts.
+    /// Horizontal lines that separate parts of the screen.
     case rule
     /// The selected row.
     case selection
-    /// Works normally.
+    /// An object or a figure that is healthy.
     case good
-    /// Needs attention.
+    /// An object or a figure that needs attention.
     case warning
-    /// Does not work.
+    /// An object that has failed, or an error.
     case critical
     /// Numbers that are older than they should be.
     case stale
@@ -37,7 +37,7 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     case deliver
     /// Chart: acknowledgements.
     case ack
-    /// Chart: depth.
+    /// Chart: the number of messages in a queue.
     case depth
     /// Chart: publisher confirms.
     case confirm

@@ -5,7 +5,7 @@ package import WarrenTerminal
 ///
 /// A panel declares its own actions in its folder. Two actions are equal if their names are.
 package final class Action: Sendable {
-    /// Its name in key files and commands.
+    /// Identifies the action in key files and in `:` commands.
     package let name: String
     /// Its keys, unless the key file binds others. The first one is shown on the screen.
     package let defaultKeys: [Key]
@@ -31,7 +31,7 @@ package final class Action: Sendable {
     /// Returns another action to run in place of this one for the current selection, or nil. That action's own
     /// conditions then apply.
     package let substitute: @Sendable (any PanelContext) -> Action?
-    /// How it moves a selection; nil if it moves none.
+    /// The movement of the selection, for an action such as "page down"; nil for any other action.
     package let step: Step?
     /// Runs the action, after the console has checked the conditions. Nil for the actions that the console implements
     /// itself.

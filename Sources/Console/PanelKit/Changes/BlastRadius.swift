@@ -63,11 +63,13 @@ package struct BlastRadius: Sendable {
         return allWarnings.map { ($0, .warning) } + effects.sentences.map { ($0, effectRole) }
     }
 
-    /// Whether there is nothing to ask the user about, besides the change itself.
+    /// Whether the change has no warnings or harmful side effects, and does not require typing the object's name.
     package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && !needsTypedName }
 
     /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
     package var losesManyMessages: Bool? {
-        lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
+        guard let lostMessages else { return nil }
+        let totalLost = [lostMessages, effects.lostMessages].saturatedSum
+        return totalLost > Self.typedNameLimit
     }
 }

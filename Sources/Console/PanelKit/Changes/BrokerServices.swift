@@ -14,7 +14,7 @@ package struct BrokerServices: Sendable {
     package var mover: (any MessageMoving)?
     /// Reads the definitions of another broker; nil if this console cannot reach one.
     package var otherBrokers: OtherBroker.Reader?
-    /// Reports the figures of a context periodically, until the task is cancelled.
+    /// Polls the broker of a named context and reports a summary after each poll, until the calling task is cancelled.
     package var watchContext: Watch
     /// The drill runners: `here` uses this broker, and `apart` uses a temporary cluster.
     package var drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?)

@@ -89,6 +89,7 @@ package struct BulkDialog: Sendable {
         let sideEffects: [Phrase] =
             switch lookup {
             case .pending: [("Checking for side effects …", .text)]
+            // The description of a bulk change's side effects does not mention an age, so none is passed.
             case .known(let radius): radius.warningPhrases + radius.describe("").map { ($0, .text) }
             case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
@@ -158,7 +159,7 @@ package struct BulkDialog: Sendable {
 }
 
 extension BulkDialog.Variant {
-    /// The state in which the lookup starts. Changes that cannot have side effects need no request to the broker.
+    /// The initial state of the request for side effects. If the changes cannot have any, the request is not needed.
     fileprivate var initialLookup: ConfirmDialog.Lookup {
         guard SideEffects.areRuledOut(for: mutations.flatMap(\.changes)) else { return .pending }
         let emptyRadius = BlastRadius { _ in [] }

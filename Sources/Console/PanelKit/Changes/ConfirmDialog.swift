@@ -13,7 +13,6 @@ package struct ConfirmDialog: Sendable {
     /// The maximum age of the figures in the dialog. Once they are older, the object is read from the broker again.
     static let maxRadiusAge: Duration = .seconds(5)
 
-    /// What can have the focus.
     package enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
 
     /// Why the name must be typed: many messages would be lost, their number is unknown, or the change always asks.
@@ -36,11 +35,9 @@ package struct ConfirmDialog: Sendable {
         }
     }
 
-    /// The change to confirm.
     package private(set) var mutation: Mutation
-    /// When the dialog appeared.
     package let openedAt: Duration
-    /// Identifies the request that reads the object.
+    /// Matches the broker's answer about the blast radius to this dialog's latest request.
     package var ticket: Ticket
     package private(set) var lookup = Lookup.pending
     /// Whether a request to read the object again is in flight.
@@ -75,9 +72,12 @@ package struct ConfirmDialog: Sendable {
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
-    /// The index of the first option that is not a condition, usually "keep a copy"; nil while the name must be typed.
-    /// Tab reaches the options only after the buttons, so Space toggles this option even while a button has the focus.
-    package var copyOption: Int? { focusOrder.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
+    /// The index of the option, usually "keep a copy", that Space toggles while a button has the focus. There is no
+    /// such shortcut while the user must type the object's name.
+    package var copyOption: Int? {
+        if focusOrder.contains(.name) { return nil }
+        return options.firstIndex { !$0.isCondition }
+    }
 
     /// The change to send. It includes the steps that undo it, once those are known.
     package var confirmed: Mutation {
@@ -96,7 +96,7 @@ package struct ConfirmDialog: Sendable {
     /// Whether `y` confirms. Once the user has begun to type a name, `y` is a letter of that name.
     package var isConfirmedByY: Bool { typingReason == nil && typedName.text.isEmpty && focusOrder.contains(.confirm) }
 
-    /// Whether the change can be confirmed now.
+    /// Whether the blast radius is known and, if it is required, the object's name has been typed correctly.
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
         // Ignore control characters in the queue's name, because they cannot be typed.
@@ -125,7 +125,8 @@ package struct ConfirmDialog: Sendable {
         switch result {
         case .success(let radius):
             lookup = .known(radius)
-            // Keep the focus on the toggled option. It is the last one, and the conditions may now reappear above it.
+            // The conditions were hidden during the request, and now reappear above the option that the user toggled.
+            // Keep the focus on that option, which is the last one.
             if awaitsReadAfterToggle, case .option = focus { focus = .option(options.count - 1) }
             awaitsReadAfterToggle = false
             updateTypingReason(for: radius)
@@ -139,13 +140,16 @@ package struct ConfirmDialog: Sendable {
     /// Decides whether the name must be typed, and moves the focus if the name field appears or disappears.
     private mutating func updateTypingReason(for radius: BlastRadius) {
         let previousReason = typingReason
-        switch radius.losesManyMessages {
-        case _ where radius.needsTypedName: typingReason = .always
-        case true?: typingReason = .manyMessages
-        // The broker does not say how many messages would be lost.
-        case nil: typingReason = typingReason ?? .unknown
-        // Few messages would be lost. That lifts the requirement only if their number was unknown before.
-        case false?: if typingReason == .unknown { typingReason = nil }
+        if radius.needsTypedName {
+            typingReason = .always
+        } else if radius.losesManyMessages == true {
+            typingReason = .manyMessages
+        } else if radius.lostMessages == nil {
+            // The broker does not say how many messages would be lost.
+            typingReason = previousReason ?? .unknown
+        } else if previousReason == .unknown {
+            // The number that was unknown has turned out to be small. Any other reason stays in force.
+            typingReason = nil
         }
         // The user pressed Tab before the object was read: focus the name, which must be typed first.
         if previousReason == nil, typingReason != nil, focus == .confirm { focus = .name }

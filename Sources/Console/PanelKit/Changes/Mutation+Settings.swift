@@ -44,7 +44,7 @@ package struct LimitChanges: Hashable, Sendable {
     /// if the value is missing or negative, which both mean no limit.
     package static func fields(_ names: [String], _ known: [String: Int]) -> [Form.Field] {
         names.map { name in
-            let limitText = known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? ""
+            let limitText = if let limit = known[name], limit >= 0 { "\(limit)" } else { "" }
             return .text(FieldKey(name), limitText).hint("empty for no limit; 0 allows none")
         }
     }
@@ -110,7 +110,10 @@ extension Column {
 extension ObjectDetail {
     /// Adds a line for each of the limits in `names`. A missing or negative value is shown as "no limit".
     package mutating func add(limits: [String: Int], named names: [String]) {
-        for name in names { add(name, limits[name].flatMap { $0 < 0 ? nil : $0.grouped } ?? "no limit") }
+        for name in names {
+            let limitText = if let limit = limits[name], limit >= 0 { limit.grouped } else { "no limit" }
+            add(name, limitText)
+        }
     }
 }
 

@@ -9,7 +9,7 @@ package import WarrenMonitor
 /// The panel of the changed object declares it, such as ``purgeQueue(_:)``. Every change passes the same steps: the
 /// read-only check, a form or a confirmation, the action log, ``perform``, and a status message.
 package struct Mutation: Sendable {
-    /// What the screen and the action log call it.
+    /// The verb and the names that describe the change on the screen and in the action log.
     package let words: Words
     /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
     package let target: ObjectID
@@ -17,7 +17,8 @@ package struct Mutation: Sendable {
     /// change the broker.
     package var changes: [Change]
     package var kind: Kind
-    /// Its settings for the action log. They never include a message body, which may be confidential.
+    /// The parameters of the change that are written to the action log. They never include a message body, which may be
+    /// confidential.
     package var logged: [String: JSONValue]
     /// The complete request, for changes whose ``logged`` settings omit a part of it. It is used only to compare two
     /// changes.
@@ -37,12 +38,13 @@ package struct Mutation: Sendable {
     package var refusal: @Sendable (any PanelContext) -> String?
     /// What the console does when the change is sent.
     package var willStart: @Sendable (any PanelContext) -> [PanelEffect]
-    /// Makes the change.
+    /// Sends the change to the broker, and waits for the result.
     package var perform: Work
-    /// Replaces ``perform`` after the user has confirmed a change for which ``SideEffects/needsOwnConfirmation`` is
-    /// true.
+    /// Runs instead of ``perform`` if the user has agreed to give up a safeguard against losing messages (see
+    /// ``SideEffects/needsOwnConfirmation``).
     package var performAtOwnRisk: Work?
-    /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
+    /// What to look for on the broker, if the change gets no response, to find out whether it was made. Nil if the
+    /// broker's state cannot show that.
     package var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
     package var onlyReads: Bool
@@ -99,7 +101,8 @@ package struct Mutation: Sendable {
     package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
     package typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
 
-    /// Identifies the changes that other parts of the console treat specially, regardless of how they are carried out.
+    /// Marks purges and queue conversions, because the console has to recognise them however they are carried out. For
+    /// example, a purge that keeps a copy is carried out as a move.
     package enum Kind: Sendable { case purge, conversion, other }
 
     /// Identifies a kind of long-running change that stops cleanly when it is cancelled. Only one job of each kind runs
@@ -233,8 +236,9 @@ package struct Undo: Sendable {
     /// needed, because that copy holds different messages.
     package func supersedes(_ other: Undo) -> Bool {
         guard other.target == target else { return false }
-        // The steps that restore messages from a safety copy are the ones that run as jobs.
-        return other.steps.allSatisfy { step in step.job == nil || steps.contains(step) }
+        // Only a step that restores messages from a safety copy runs as a job.
+        let restoreSteps = other.steps.filter { $0.job != nil }
+        return restoreSteps.allSatisfy { steps.contains($0) }
     }
 }
 

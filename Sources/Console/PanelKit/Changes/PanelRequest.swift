@@ -10,7 +10,7 @@ package protocol PanelRequest: Hashable, Sendable {
 /// Owns a panel's long-running tasks, such as tailing a queue, which outlive a single request.
 package protocol Worker: Sendable {
     init(_ context: BrokerServices)
-    /// Called when the user asks for a refresh.
+    /// Called when the user asks for a refresh, or after a change to the broker.
     func refresh()
     /// Cancels the tasks permanently.
     func close()

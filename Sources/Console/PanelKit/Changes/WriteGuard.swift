@@ -5,7 +5,7 @@ package import WarrenConfig
 package struct WriteGuard: Hashable, Sendable {
     /// Whether the console was opened read-only.
     package var isReadOnly: Bool
-    /// The endpoint's lock.
+    /// While it is closed, changes are refused. The user opens it for a limited time with `:unlock`.
     package var lock: Lock
     /// The name of the context, if its configuration makes it read-only.
     package var readOnlyContext: String?
@@ -24,6 +24,5 @@ package struct WriteGuard: Hashable, Sendable {
         return nil
     }
 
-    /// How the user opens the lock.
     private var unlockHint: String { ":unlock \(lock.name) unlocks it for \(Figures.age(Lock.openTime))" }
 }

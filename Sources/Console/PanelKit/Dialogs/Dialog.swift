@@ -33,6 +33,6 @@ extension Dialog {
 package protocol PanelDialog: Dialog {
     /// Handles a key. The returned effects replace the dialog with its next value, or close it.
     func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect]
-    /// Draws it on the whole screen, after everything else.
+    /// Draws the dialog on top of everything else. `canvas` covers the whole screen.
     func draw(_ state: any PanelContext, _ canvas: inout Canvas)
 }

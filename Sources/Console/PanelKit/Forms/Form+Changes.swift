@@ -37,9 +37,8 @@ extension Form {
     /// Whether this form would send `mutation` if it were filled in with `others`. Comparing titles is not enough,
     /// because two vhosts may have objects with the same name.
     package func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
-        guard others.map(\.key) == fields.map(\.key), case .change(let formMutation)? = try? make(others) else {
-            return false
-        }
+        let hasSameFields = others.map(\.key) == fields.map(\.key)
+        guard hasSameFields, case .change(let formMutation)? = try? make(others) else { return false }
         return formMutation == mutation
     }
 
@@ -64,13 +63,14 @@ extension Form {
         do throws(Pattern.Invalid) {
             _ = try Pattern(expression)
         } catch {
-            // Do not reject an expression that only Warren's own engine cannot handle, because the broker may accept
-            // it.
-            if !error.isOnlyHere { throw Problem(field, "invalid pattern: \(error.problem) at \(error.offset)") }
+            // The broker's engine may have other limits than Warren's, or be another release of PCRE2.
+            let brokerMayAcceptIt = error.isOnlyHere
+            if brokerMayAcceptIt { return }
+            throw Problem(field, "invalid pattern: \(error.problem) at \(error.offset)")
         }
     }
 
-    /// Checks that a routing key is not too long.
+    /// - Throws: ``Problem`` if the routing key does not fit in an AMQP short string.
     package static func check(key: String, field: FieldKey) throws(Problem) {
         guard key.utf8.count > maxNameBytes else { return }
         throw Problem(field, "\(key.utf8.count) bytes; the limit for a key is \(maxNameBytes)")

@@ -16,7 +16,8 @@ extension Form {
         package var value: Value
         /// What to enter, shown while the field is focused.
         package private(set) var hint: String?
-        /// Derives the choice from the other fields, until the user makes a choice.
+        /// For a choice field, computes the selected option from the form's other fields. It becomes nil once the user
+        /// picks an option.
         private var deriveChoice: (@Sendable ([Field]) -> String?)?
         /// The source of the field's completions; nil if it has none.
         package private(set) var names: Names?
@@ -170,7 +171,7 @@ extension Form {
             value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
         }
 
-        /// Inserts a pasted text.
+        /// Inserts pasted text at the cursor, or in place of a suggested text. A choice or a flag ignores it.
         package mutating func paste(_ text: String) {
             guard case .text(var field) = value else { return }
             if isSuggestion { field = TextField(maximumLength: Self.maxText) }
@@ -191,7 +192,7 @@ extension Form {
         private var typed: (kept: String, beginning: String) {
             let text = textBeforeCompletion ?? text
             let holdsSeveralNames = names?.areWords == true
-            // The user has not typed a suggested text, so it does not narrow down the completions.
+            // A suggested text does not narrow down the completions, because the user did not type it.
             guard holdsSeveralNames else { return (kept: "", beginning: isSuggestion ? "" : text) }
             let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
             return (kept: String(text.dropLast(lastWord.count)), beginning: String(lastWord))
@@ -209,9 +210,11 @@ extension Form {
                 guard matches, !name.isEmpty, Self.holds(name) else { return false }
                 return seenNames.insert(Array(name.utf8)).inserted
             }
-            // If nothing was typed, the order is alphabetical.
-            func sortKey(_ name: String) -> (Int, String) { (beginning.isEmpty ? 0 : name.count, name) }
-            let sortedNames = matchingNames.sorted { sortKey($0) < sortKey($1) }
+            // If nothing was typed, the order is alphabetical. Otherwise the shortest names come first.
+            let sortedNames = matchingNames.sorted { left, right in
+                if beginning.isEmpty || left.count == right.count { return left < right }
+                return left.count < right.count
+            }
             return sortedNames.filter { $0.hasPrefix(beginning) } + sortedNames.filter { !$0.hasPrefix(beginning) }
         }
 

@@ -25,6 +25,7 @@ extension Form {
     /// fields stay in place.
     package func lines(_ monitor: MonitorState, width: Int) -> [DialogLine] {
         var lines: [DialogLine] = []
+        // The broker's reason for rejecting the form takes the place of the form's own warning.
         if let text = refusal?.capitalizedFirst ?? warning {
             let role: ThemeRole = refusal == nil ? .warning : .critical
             lines = TextWidth.wrap(text, width).map { .text($0, role) } + [.empty]
@@ -35,6 +36,7 @@ extension Form {
             self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
         }
         let problem = problem
+        // An error is shown only once the user has tried to submit the form.
         lines += notes(wasTried ? problem : nil, monitor, width: width)
         lines.append(
             .buttons([
@@ -86,7 +88,7 @@ extension Form {
         return [.empty] + lines + Array(repeating: .empty, count: paddingCount)
     }
 
-    /// The most lines that the hint and the completions of any field take.
+    /// The number of lines that a field's hint and completions take, for the field that needs the most.
     private func tallestNotesHeight(width: Int) -> Int {
         let noteHeights = fields.map { field in
             let hintLineCount = field.hint.map { TextWidth.wrap($0, width).count } ?? 0

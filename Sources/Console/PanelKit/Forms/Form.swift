@@ -19,7 +19,7 @@ package struct Form: Sendable {
     }
 
     package let title: String
-    /// A warning about the change; nil if there is none.
+    /// Shown above the fields.
     package let warning: String?
     /// The label of the submit button.
     package let verb: String

@@ -17,7 +17,7 @@ package struct KnownSettings: Sendable {
         /// A number with one of the units Y, M, D, h, m and s.
         case age
 
-        /// Whether a value made of digits is still a string, as the routing key `404` is.
+        /// Whether the value is always sent as a string, even if it looks like a number, such as the routing key `404`.
         var isText: Bool {
             switch self {
             case .number, .flag: false
@@ -34,10 +34,15 @@ package struct KnownSettings: Sendable {
             case (.flag, _): "neither true nor false"
             case (.oneOf(let words), .string(let word)) where words.contains(word): nil
             case (.oneOf(let words), _): "not one of \(words.joined(separator: ", "))"
-            case (.age, .string(let age)) where UInt(age.dropLast()) != nil && "YMDhms".contains(age.suffix(1)): nil
+            case (.age, .string(let text)) where Self.isAge(text): nil
             case (.age, _): "not an age such as 7D or 12h"
             case (.text, _), (.exchange, _): "not a string"
             }
+        }
+
+        /// Whether a text is a whole number followed by a unit of time, such as "7D".
+        private static func isAge(_ text: String) -> Bool {
+            UInt(text.dropLast()) != nil && "YMDhms".contains(text.suffix(1))
         }
     }
 

@@ -2,8 +2,9 @@ import WarrenConsoleKit
 
 /// The selected line of a detail. When lines move, the selection stays on the line that has the same link.
 package struct DetailCursor: Sendable {
-    /// The first line shown, and the line that is selected.
+    /// The index of the first visible line.
     package private(set) var top = 0
+    /// The index of the selected line.
     package private(set) var line: Int
     /// The link of the selected line, once the user has chosen the line.
     package private(set) var link: ObjectDetail.Link?

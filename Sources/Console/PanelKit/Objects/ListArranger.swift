@@ -34,10 +34,10 @@ package protocol ListArranger: Sendable {
     /// Whether the filter is sent to the broker, so that it also applies to objects that are not loaded.
     var sendsFilter: Bool { get }
 
-    /// What the list can be sorted by.
     func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey]
 
-    /// The order that the user has chosen for the open list. The rows may still have the previous one.
+    /// The sort order that the user has chosen for the open list. The rows may not be in that order yet, if the broker
+    /// sorts them.
     func wantedOrder(_ state: any PanelContext) -> ListOrder?
 
     /// The page to request after the user has chosen a new order; nil if no request is needed.
@@ -56,7 +56,7 @@ package protocol ListArranger: Sendable {
     /// The parts of the list's title. They say how many objects are listed, and which filter applies.
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)]
 
-    /// The totals of all objects that pass the filter, if they are known although only a page is loaded.
+    /// The totals of all objects that pass the filter, including those that are not loaded; nil if they are not known.
     func totals(_ state: any PanelContext) -> String?
 
     /// Text that says how many objects match the filter being typed; nil if only the loaded objects can be counted.

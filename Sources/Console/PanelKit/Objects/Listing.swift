@@ -8,9 +8,7 @@ package import WarrenTerminal
 package final class Listing: Sendable {
     /// The columns that are shown, from the left.
     package let columns: [Column<ObjectRow>]
-    /// Sorts and filters the objects.
     package let arranger: any ListArranger
-    /// What the list can be sorted by.
     package let sortKeys: [SortKey]
     /// The sort order of the list until the user chooses another.
     package let firstOrder: ListOrder
@@ -116,10 +114,11 @@ package final class Listing: Sendable {
 extension TableExport {
     /// Creates an export of the rows that a list shows.
     package init(_ list: ObjectList) {
-        let listing = list.listing
-        self =
-            listing?.export?(list.rows)
-            ?? Self(name: list.panel.name, columns: listing?.columns ?? [], items: list.rows)
+        if let customExport = list.listing?.export {
+            self = customExport(list.rows)
+        } else {
+            self = Self(name: list.panel.name, columns: list.listing?.columns ?? [], items: list.rows)
+        }
     }
 }
 
@@ -144,19 +143,19 @@ extension Sample {
     /// The error that explains why the sample has no value; nil if it has a value.
     package var refusal: EndpointError? { value == nil ? error : nil }
 
-    /// Wraps a list that the broker sends unpaged in a single page.
+    /// Presents a list that the broker does not paginate as one page that holds all its items.
     package func page<Item: Sendable>() -> Sample<Page<Item>> where Value == [Item] {
         map { Page(whole: $0) }
     }
 }
 
 extension MonitorState {
-    /// Whether names are shown with their vhost: all vhosts are listed, and there are several.
+    /// Whether each name needs its vhost beside it, because the user has not chosen a vhost and the broker has several.
     package var showsVhost: Bool { listedQueues.vhost == nil && (vhosts.value?.count ?? 1) > 1 }
 }
 
 extension Sample {
-    /// The text that a box shows until this list has arrived; nil once it has.
+    /// The text to show while the sample has no value, which is its error or "Loading …"; nil once it has a value.
     package var placeholderText: String? {
         guard value == nil else { return nil }
         return error?.message ?? "Loading …"

@@ -14,7 +14,7 @@ extension MonitorState {
     package func hidden(from panel: PanelID) -> String? {
         switch panel.hides {
         case .nothing: return nil
-        case .otherUsers: return ownerOfTotals.map { "only for user \($0)" }
+        case .otherUsers: return ownerOfTotals.map { restrictedUser in "only for user \(restrictedUser)" }
         case .otherVhosts:
             let listsAllVhosts = wantedQueues.vhost == nil
             guard listsAllVhosts, let vhosts = vhosts.value else { return nil }
@@ -22,7 +22,7 @@ extension MonitorState {
             guard let first = forbiddenVhosts.first else {
                 if vhosts.isEmpty { return "no permission in any vhost" }
                 // Without the tag 'monitoring' the broker does not name the other vhosts.
-                return ownerOfTotals.map { "only the vhosts of user \($0)" }
+                return ownerOfTotals.map { restrictedUser in "only the vhosts of user \(restrictedUser)" }
             }
             return "no permission in vhost \(first)"
                 + (forbiddenVhosts.count == 1 ? "" : " and \(forbiddenVhosts.count - 1) more")
@@ -40,11 +40,12 @@ extension MonitorState {
             // A reported total of 0 means that there really are none.
             if count != 0 { return "The broker lists no \(plural): its statistics are disabled.\(total)" }
         }
-        if let owner = ownerOfTotals {
+        // A user without the `monitoring` tag sees only their own clients and vhosts.
+        if let user = ownerOfTotals {
             if listsClients {
-                return "User \(owner) has no \(plural). The 'monitoring' tag is required to see others."
+                return "User \(user) has no \(plural). The 'monitoring' tag is required to see others."
             }
-            if vhosts.value?.isEmpty == false { return "There are no \(plural) in the vhosts of user \(owner)." }
+            if vhosts.value?.isEmpty == false { return "There are no \(plural) in the vhosts of user \(user)." }
         }
         if let hidden = hidden(from: panel) { return "No \(plural) are visible to this user: \(hidden)." }
         // The user's permissions are known only once the vhosts have arrived.

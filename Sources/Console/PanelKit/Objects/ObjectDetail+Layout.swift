@@ -6,7 +6,6 @@ extension ObjectDetail {
     package static let labelWidth = 22
     private static let minColumnWidth = 36
     private static let maxColumns = 4
-    /// Blanks between two columns.
     static let columnGap = 3
     /// The indent of a table row, and the gap between a label and its value.
     static let spacing = 2
@@ -52,8 +51,8 @@ extension ObjectDetail {
         return min(Self.maxColumns, max(1, fittingCount))
     }
 
-    /// The indices of the lines in each column, making the columns as short as possible. A column ends before a heading
-    /// if that fits into `maxRows`.
+    /// Distributes the lines over side-by-side columns that are as short as possible, and returns the indices of each
+    /// column's lines. The columns break between sections if `maxRows` allows it.
     package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
         let count = columnCount(width: width)
         let evenShare = max(1, (lines.count + count - 1) / count)

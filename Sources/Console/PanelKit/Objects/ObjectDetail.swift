@@ -61,7 +61,7 @@ package struct ObjectDetail: Sendable {
         for (name, value) in arguments.sorted(by: { $0.key < $1.key }) { add(name, "\(value)") }
     }
 
-    /// Adds the message counters.
+    /// Adds a "MESSAGES" section, with a line for each counter that the broker reports.
     package mutating func add(_ stats: MessageStats?) {
         guard let stats else { return }
         head("MESSAGES")

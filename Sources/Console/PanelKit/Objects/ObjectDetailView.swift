@@ -45,7 +45,8 @@ package enum ObjectDetailView {
     private static func missingDetailText(_ state: any PanelContext) -> RowDescription {
         let isLoading = state.list.listing?.freshness(state).sampledAt == nil
         let notFoundText = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
-        return RowDescription(text: state.problem ?? (isLoading ? "Loading …" : notFoundText), role: .dim)
+        let textWithoutError = isLoading ? "Loading …" : notFoundText
+        return RowDescription(text: state.problem ?? textWithoutError, role: .dim)
     }
 
     /// The indices of the lines in each column. A detail that does not fit is scrolled to the cursor.
@@ -111,9 +112,10 @@ package enum ObjectDetailView {
     /// little for a chart, the box takes the whole panel.
     private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
         guard hasCharts else { return size.rows }
-        let maxHeight = size.rows < minRowsToReserveCharts ? size.rows : size.rows - size.rows / 4
-        let neededHeight = neededRows(detail, in: Size(columns: size.columns, rows: maxHeight))
-        return size.rows - neededHeight < TimeChart.minRows ? size.rows : neededHeight
+        let reservedChartRows = size.rows < minRowsToReserveCharts ? 0 : size.rows / 4
+        let neededHeight = neededRows(detail, in: Size(columns: size.columns, rows: size.rows - reservedChartRows))
+        let leavesRoomForChart = size.rows - neededHeight >= TimeChart.minRows
+        return leavesRoomForChart ? neededHeight : size.rows
     }
 
     /// The height of a box, including its border, that shows as many lines of the detail as fit in `size`.

@@ -26,7 +26,6 @@ package struct ObjectList: Sendable {
     package var window = RowWindow()
     /// How many columns are scrolled out at the left.
     package var firstColumn = 0
-    /// The current filter.
     package var filter = ""
     /// Whether only rows that need attention are shown.
     package var problemsOnly = false
@@ -34,12 +33,13 @@ package struct ObjectList: Sendable {
     package var order: ListOrder?
     /// The object that is open in detail, which need not be listed.
     package var opened: ObjectRef?
-    /// The part of the detail that receives the keys, and the selection in it.
+    /// The index of the pane that receives key presses, in the detail of the open object.
     package private(set) var pane = 0
+    /// The selected line in that pane.
     package var detail = DetailCursor()
     /// The objects that are marked, among those listed.
     package private(set) var marks: Set<ObjectRef> = []
-    /// Where a range of marks begins.
+    /// The object that was marked or unmarked last, from which ``markRange()`` starts.
     private var markedFrom: ObjectRef?
     /// Whether the user has chosen a row. Until then, the first row is always selected.
     private var hasUserChosenRow = false
@@ -78,8 +78,7 @@ package struct ObjectList: Sendable {
     package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing else { return }
         if !hasSameObjects { loaded = listing.rows(state) }
-        // Freezing applies only while the monitor still has the list. After that the rows are cleared, even if a dialog
-        // is open.
+        // If the monitor has dropped the list, as it does when the vhost changes, even frozen rows are cleared.
         if frozen, listing.scope(state) != nil {
             refreshRowsInPlace()
         } else {
@@ -107,7 +106,7 @@ package struct ObjectList: Sendable {
         rows = rows.map { freshRows[$0.ref] ?? $0 }
     }
 
-    /// Sorts the rows. In the default order, rows that ask to come last are then moved to the end.
+    /// Sorts the rows. In the default order, those with ``Row/comesLast`` set are then moved to the end.
     private mutating func sortRows(_ listing: Listing, _ monitor: MonitorState) {
         listing.arranger.arrange(&rows, &order, listing, monitor)
         let hasDefaultOrder = order == nil || order == listing.firstOrder
@@ -118,8 +117,10 @@ package struct ObjectList: Sendable {
 
     /// Removes the rows that need no attention. In every sort order, urgent rows come first, led by the critical ones.
     private mutating func keepOnlyProblems() {
-        let urgentRows = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
-        rows = urgentRows + rows.filter { $0.isProblem && !$0.isUrgent }
+        let urgentCriticalRows = rows.filter { $0.isUrgent && $0.role == .critical }
+        let otherUrgentRows = rows.filter { $0.isUrgent && $0.role != .critical }
+        let otherProblemRows = rows.filter { $0.isProblem && !$0.isUrgent }
+        rows = urgentCriticalRows + otherUrgentRows + otherProblemRows
     }
 
     /// Finds the selected object among the new rows. If it is gone, or another page has arrived, selects another row.
@@ -176,7 +177,6 @@ package struct ObjectList: Sendable {
     /// The first row to show in a window of `height` rows, so that the selection is visible.
     package func top(height: Int) -> Int { window.top(cursor: cursor, count: rows.count, height: height) }
 
-    /// Brings the selection onto the screen.
     package mutating func scrollToSelection(height: Int) {
         window.scroll(toCursor: cursor, count: rows.count, height: height)
     }
@@ -201,11 +201,10 @@ package struct ObjectList: Sendable {
 
     // MARK: Marks
 
-    /// Marks the selected object, or unmarks it.
     package mutating func toggleMark() {
         guard let selection else { return }
         keepSelection()
-        if marks.remove(selection) == nil { marks.insert(selection) }
+        if marks.contains(selection) { marks.remove(selection) } else { marks.insert(selection) }
         markedFrom = selection
     }
 
@@ -218,10 +217,8 @@ package struct ObjectList: Sendable {
         markedFrom = selection
     }
 
-    /// Marks every row that is listed.
     package mutating func markAll() { marks = Set(rows.map(\.ref)) }
 
-    /// Inverts the marks of the listed rows.
     package mutating func invertMarks() { marks = Set(rows.map(\.ref)).subtracting(marks) }
 
     package mutating func clearMarks() {

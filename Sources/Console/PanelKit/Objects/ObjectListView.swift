@@ -20,7 +20,8 @@ package enum ObjectListView {
         if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
         guard let area = layout.preview, let row = list.selectedRow else { return }
         let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
-        let preview = area.rows > Preview.sentenceRows ? panel.preview(row.ref, state) : Preview()
+        let hasRoomForDetail = area.rows > Preview.sentenceRows
+        let preview = hasRoomForDetail ? panel.preview(row.ref, state) : Preview()
         preview.draw(row.ref, name, words: explanation(listing, state), state, in: area, &canvas)
     }
 
@@ -131,6 +132,7 @@ package enum ObjectListView {
     /// Why the list has no rows: it is still loading, a filter hides them, or there are no objects.
     private static func emptyText(_ listing: Listing, _ state: any PanelContext) -> String {
         guard listing.scope(state) != nil else {
+            // If the endpoint has a problem, `drawEmpty` shows that instead.
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
         if !state.list.filter.isEmpty || state.list.problemsOnly {

@@ -25,11 +25,12 @@ package struct ObjectRef: Hashable, Sendable {
         self.presentation = presentation
     }
 
-    /// The name that is shown after ``noun``. The two objects without a name get a substitute: the tree of all
-    /// exchanges, which has no vhost either, and the default exchange.
+    /// The name that is shown after ``noun``. Two objects have an empty name and get a substitute: the default
+    /// exchange, and the binding tree of all exchanges. The tree is recognised by its empty vhost.
     package var name: String {
         guard id.name.isEmpty else { return id.name }
-        return id.vhost.isEmpty ? "of all exchanges" : "(default)"
+        let isTreeOfAllExchanges = id.vhost.isEmpty
+        return isTreeOfAllExchanges ? "of all exchanges" : "(default)"
     }
 }
 

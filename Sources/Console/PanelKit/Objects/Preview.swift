@@ -38,7 +38,7 @@ package struct Preview {
     private static let minBoxRows = borderRows + 1
     private static let maxSentenceLines = 4
 
-    /// The area that remains for the detail's box and the charts once the ``Aside`` has been placed.
+    /// The area that remains for the detail's box and the charts, after room is reserved for any ``Aside`` box.
     private struct Placement {
         var area: Rect
         var boxWidth: Int
@@ -133,7 +133,8 @@ package struct Preview {
         let maxHeight = isTall ? rows - max(TimeChart.minRows, rows / 4) : rows / 2
         let minHeight = max(placement.minBoxRows, minBoxRows, borderRows + content.sentence.count)
         let height = max(minHeight, min(content.neededRows, maxHeight))
-        return rows - height < TimeChart.minRows ? rows : height
+        let leavesRoomForChart = rows - height >= TimeChart.minRows
+        return leavesRoomForChart ? height : rows
     }
 
     /// Draws the sentence, the detail, and a border that says how many lines did not fit.
@@ -161,8 +162,9 @@ package struct Preview {
             showsEnd
             ? [detail.lines.indices.suffix(area.rows)] : detail.columns(width: area.columns, maxRows: area.rows)
         // Do not end with a heading whose lines are cut off.
-        if let last = columns.last, last.upperBound < detail.lines.count, case .head? = detail.lines[last].last {
-            columns[columns.count - 1] = last.dropLast()
+        if let lastColumn = columns.last, case .head? = detail.lines[lastColumn].last {
+            let hasLinesCutOff = lastColumn.upperBound < detail.lines.count
+            if hasLinesCutOff { columns[columns.count - 1] = lastColumn.dropLast() }
         }
         ObjectDetailView.draw(detail, columns, state, in: area, &canvas)
         let hiddenAbove = columns.first?.lowerBound ?? 0

@@ -57,7 +57,7 @@ package struct RelatedObjects {
         self.charts = charts
     }
 
-    /// A copy with the object's own charts added before the others.
+    /// A copy with the charts in `own`, which belong to the object itself, placed before those of the related objects.
     package func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }
 
     /// The minimum height worth using for related objects. If fewer rows are free, the detail keeps them.

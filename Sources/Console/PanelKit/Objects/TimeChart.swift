@@ -37,8 +37,8 @@ package struct TimeChart {
     /// The width of the narrowest box that shows a chart.
     private static let minColumns = 26
 
-    /// The object whose stored history fills the charts when they open. Only the first chart of an object needs to name
-    /// it.
+    /// The object whose history is requested from the broker, so that the charts do not start empty. If an object has
+    /// several charts, only the first needs to set this.
     package let subject: ChartSubject?
     private let title: String
     private let series: [Series]
@@ -56,7 +56,8 @@ package struct TimeChart {
     /// the border of another chart. The user can choose the time span only for a queue, because only queues have more
     /// than a few minutes of history.
     ///
-    /// - Parameter owner: The name of their object, unless the screen shows it elsewhere.
+    /// - Parameter owner: The name of the charted object, as the title of the first chart. Pass nil if the screen
+    /// already shows that name.
     package static func draw(
         _ charts: [TimeChart], of owner: String? = nil, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
@@ -76,6 +77,7 @@ package struct TimeChart {
             let box = area.top(maxRows).share(position, of: chartedIndices.count)
             let ownerTitle = position == 0 ? owner : nil
             let title = ownerTitle ?? charts[index].title
+            // A note in the border needs a corner, a dash and a space on each side.
             let note = takeNote(from: &unchartedFigures, width: box.columns - 6)
             TitledBox(title, count: axis.span.rawValue, key: spanKey, note: note).drawBorder(in: box, &canvas)
             plots[index].draw(in: TitledBox.inside(box), axis: axis, &canvas)

@@ -2,6 +2,7 @@ extension Frame {
     /// Adapts the frame to a terminal with fewer glyphs. Each missing glyph is replaced by a similar character, so that
     /// all text keeps its position.
     package func degraded(to glyphs: GlyphSet) -> Frame {
+        // A terminal that has braille patterns has every other glyph too.
         guard glyphs < .braille else { return self }
         var frame = self
         if glyphs == .ascii {

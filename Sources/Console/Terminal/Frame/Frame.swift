@@ -12,9 +12,9 @@ package struct Frame: Hashable, Sendable {
     private(set) var cells: [Cell]
 
     package struct Cursor: Hashable, Sendable {
-        /// From 0 at the left.
+        /// The leftmost column is 0.
         package var column: Int
-        /// From 0 at the top.
+        /// The top row is 0.
         package var row: Int
 
         package init(column: Int, row: Int) {
@@ -145,8 +145,8 @@ package struct Frame: Hashable, Sendable {
         for index in cells.indices where cells[index].width > 0 {
             let base = cells[index].glyph.base
             let newBase = replacement(base)
-            let isUnchanged = keepsMarks ? newBase == base : cells[index].glyph == Glyph(newBase)
-            if isUnchanged { continue }
+            let isBaseKeptWithMarks = keepsMarks && newBase == base
+            if isBaseKeptWithMarks || cells[index].glyph == Glyph(newBase) { continue }
             let isWide = cells[index].width == 2
             cells[index].glyph = Glyph(newBase)
             cells[index].width = 1

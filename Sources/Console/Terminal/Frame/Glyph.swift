@@ -6,10 +6,8 @@ package struct Glyph: Hashable, Sendable {
     /// Three scalars of 21 bits each: the base character, the first mark and the second mark. 0 means no mark.
     private var bits: UInt64
 
-    /// A letter without marks.
     init(_ scalar: Unicode.Scalar) { bits = UInt64(scalar.value) }
 
-    /// An empty cell.
     static let space = Glyph(" ")
 
     /// The place covered by the right half of a wide letter.
@@ -18,7 +16,7 @@ package struct Glyph: Hashable, Sendable {
     /// The character without its marks.
     var base: Unicode.Scalar { Self.scalar(bits & Self.mask) ?? " " }
 
-    /// The letter and its marks.
+    /// The base character, followed by its first and second combining marks, if it has them.
     var scalars: (Unicode.Scalar, Unicode.Scalar?, Unicode.Scalar?) {
         let firstMark = Self.scalar((bits >> Self.bitsPerScalar) & Self.mask)
         let secondMark = Self.scalar((bits >> (2 * Self.bitsPerScalar)) & Self.mask)
@@ -42,7 +40,7 @@ package struct Glyph: Hashable, Sendable {
     /// The bits of one scalar.
     private static let mask: UInt64 = 0x1F_FFFF
 
-    /// Decodes one of the three slots; nil if it is empty.
+    /// Converts one 21-bit field of `bits` to a scalar; nil for 0, which means that there is no mark.
     private static func scalar(_ value: UInt64) -> Unicode.Scalar? {
         value == 0 ? nil : Unicode.Scalar(UInt32(truncatingIfNeeded: value))
     }

@@ -4,12 +4,12 @@ package struct Rect: Hashable, Sendable {
     package var column: Int
     /// The first row, from 0 at the top; can be negative.
     package var row: Int
-    /// How many columns; never negative.
+    /// The width, which is never negative.
     package let columns: Int
-    /// How many rows; never negative.
+    /// The height, which is never negative.
     package let rows: Int
 
-    /// An area. A negative extent becomes 0, and all values are limited so that sums cannot overflow.
+    /// A negative width or height becomes 0, and all values are clamped so that sums cannot overflow.
     package init(column: Int, row: Int, columns: Int, rows: Int) {
         self.column = Self.clamped(column)
         self.row = Self.clamped(row)

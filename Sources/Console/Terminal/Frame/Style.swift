@@ -4,7 +4,6 @@ package struct Style: Hashable, Sendable {
     package var background: Color
     package var attributes: Attributes
 
-    /// A style; without arguments the terminal's own look.
     package init(
         foreground: Color = .default, background: Color = .default, attributes: Attributes = []
     ) {
@@ -13,7 +12,7 @@ package struct Style: Hashable, Sendable {
         self.attributes = attributes
     }
 
-    /// The terminal's own look.
+    /// The terminal's default colours, without attributes.
     package static let plain = Style()
 
     package func adding(_ more: Attributes) -> Style {

@@ -2,7 +2,7 @@ import WarrenBasics
 
 /// Measuring, cutting and padding text by the columns it takes on a terminal.
 package enum TextWidth {
-    /// The columns a text takes once sanitised.
+    /// The width of a text in columns, after its control characters have been replaced by visible symbols.
     package static func of(_ text: some StringProtocol) -> Int {
         if let columns = plainWidth(String(text)) { return columns }
         var columns = 0
@@ -20,7 +20,7 @@ package enum TextWidth {
         let total = glyphs.reduce(0) { $0 + $1.width }
         if total <= width { return string(glyphs[...]) }
         guard width > 0 else { return "" }
-        // The ellipsis takes one column. The head gets the larger half of the rest, and the tail what it leaves.
+        // The ellipsis takes one column. The head gets half of the rest, rounded up, and the tail gets what remains.
         let textColumns = width - 1
         let head = prefix(glyphs[...], columns: textColumns - textColumns / 2)
         let tail = suffix(glyphs[...], columns: textColumns - head.reduce(0) { $0 + $1.width })
@@ -72,14 +72,14 @@ package enum TextWidth {
         return Array(lines.prefix(limit))
     }
 
-    /// Appends the full lines of a word that is longer than `width`, up to `limit` lines in all. Returns the rest of
-    /// the word, which is all of it if it fits.
+    /// Cuts pieces of `width` columns off a word and appends them to `lines`, until the rest fits in one line or there
+    /// are `limit` lines. Returns that rest.
     private static func breakWord(_ word: some StringProtocol, _ width: Int, limit: Int, into lines: inout [String])
         -> String
     {
         var rest = Array(GlyphSequence(word))[...]
         while rest.reduce(0, { $0 + $1.width }) > width, lines.count < limit {
-            // A wide letter does not fit into a single column: leave it out, or the loop would never end.
+            // If `width` is 1 and the next letter is wide, `head` is empty. Drop that letter, so that the loop ends.
             let head = prefix(rest, columns: width)
             if !head.isEmpty { lines.append(string(head)) }
             rest = rest.dropFirst(max(head.count, 1))

@@ -40,7 +40,7 @@ extension Key {
     /// The highest supported function key. Terminals cannot tell higher ones apart.
     static let highestFunction = 24
 
-    /// The control keys that cannot be bound, each with the key that a terminal cannot tell from it.
+    /// The control keys that cannot be bound, because terminals send the same code for another key: ctrl-i is Tab.
     package static let indistinguishable: [(letter: Character, same: Key)] = [
         ("i", .tab), ("m", .enter), ("j", .enter), ("h", .backspace), ("[", .escape),
     ]

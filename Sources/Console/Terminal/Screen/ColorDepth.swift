@@ -25,9 +25,8 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
         }
     }
 
-    /// The terminfo entry to try instead of `term` if `COLORTERM` is `truecolor` or `24bit`. Such a terminal shows any
-    /// colour, although it may call itself `xterm-256color` to suit programs on other machines. Returns `nil` for any
-    /// other `COLORTERM`, or if `NO_COLOR` is set.
+    /// The name of the 24-bit colour variant of a terminfo entry, such as `xterm-direct` for `xterm-256color`. Returns
+    /// `nil` unless `COLORTERM` says that the terminal shows such colours, or if `NO_COLOR` is set.
     package static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
         if let noColor, !noColor.isEmpty { return nil }
         guard let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),
@@ -64,7 +63,7 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
         return adapted
     }
 
-    /// The ANSI colours from this index on are the bright variants of the first eight, beginning with black.
+    /// The index of bright black. The ANSI colours 8 to 15 are the bright variants of the colours 0 to 7.
     private static let firstBright: UInt8 = 8
 
     /// Removes the colours. A background other than `plain` becomes reverse video.
@@ -80,7 +79,9 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     private func makeLegible(_ style: inout Style) {
         guard case .indexed(let front) = style.foreground, case .indexed(let back) = style.background else { return }
         // With 8 colours, bright black is shown as bold black, which may look black: check it as black.
-        let effectiveFront = self == .ansi8 && front == Self.firstBright ? 0 : front
+        let isShownAsBoldBlack = self == .ansi8 && front == Self.firstBright
+        let black: UInt8 = 0
+        let effectiveFront = isShownAsBoldBlack ? black : front
         style.foreground = .indexed(Palette.legible(effectiveFront, on: back))
     }
 

@@ -8,7 +8,7 @@ struct ColorPairs {
         var pair: Int32
     }
 
-    /// Whether there were too few pairs for a style: call ``reset()`` and draw everything again.
+    /// Whether curses has run out of colour pairs. The caller must then call ``reset()`` and draw everything again.
     private(set) var areExhausted = false
     /// The background of the screen. Without colours, every other background is shown as reverse video.
     var plain = Color.default {
@@ -35,7 +35,7 @@ struct ColorPairs {
         limit = depth == .mono ? 0 : warren_color_pairs()
     }
 
-    /// The style in the form that curses takes.
+    /// Converts a style to curses' attributes and colour pair, and caches the result.
     mutating func look(of style: Style) -> Look {
         if let last, last.style == style { return last.look }
         let look = looks[style] ?? makeAndCacheLook(of: style)

@@ -20,7 +20,7 @@ enum EmergencyRestore {
     }
 
     private static let traps = [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE, SIGABRT]
-    /// The former actions are indexed by signal number, and Linux numbers its signals from 1 to 64.
+    /// The size of `formerActions`, which is indexed by signal number. Linux numbers its signals from 1 to 64.
     private static let signalSlots = 65
     private nonisolated(unsafe) static let plan = UnsafeMutablePointer<Plan?>.allocate(capacity: 1)
     private nonisolated(unsafe) static let formerActions = UnsafeMutablePointer<sigaction>.allocate(
@@ -37,6 +37,7 @@ enum EmergencyRestore {
     static func prepare(
         streams: StreamRedirection, output: Int32, settings: termios, sequence: [UInt8], message: String
     ) {
+        // Reading this lazy static runs its initialiser the first time.
         _ = prepared
         plan.pointee = Plan(
             streams: streams, output: output, settings: settings, sequence: copy(sequence),
@@ -46,7 +47,7 @@ enum EmergencyRestore {
         }
     }
 
-    /// Sets whether the terminal has to be restored.
+    /// Turns the emergency restore on when the screen takes the terminal over, and off when it gives it back.
     static func arm(_ isArmed: Bool) { plan.pointee?.isArmed = isArmed }
 
     /// Removes the handlers and frees the memory after the screen was closed.
@@ -63,6 +64,7 @@ enum EmergencyRestore {
     static func restoreNow() {
         guard plan.pointee?.isArmed == true, let armedPlan = plan.pointee else { return }
         plan.pointee?.isArmed = false
+        // Cut curses off from the terminal first, because another thread may still be drawing.
         armedPlan.streams.silence(armedPlan.output)
         _ = write(armedPlan.streams.terminal, armedPlan.sequence.baseAddress, armedPlan.sequence.count)
         var settings = armedPlan.settings

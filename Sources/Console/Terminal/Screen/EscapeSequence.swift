@@ -29,8 +29,8 @@ struct EscapeSequence {
 
     private var state = State.escapes(1)
 
-    /// The number of Escape key presses that this input means if nothing follows immediately; nil if the sequence is
-    /// incomplete.
+    /// How many times the user pressed Escape, assuming that the input ends here. Nil in the middle of a sequence,
+    /// whose remainder is still expected.
     var escapesAtPause: Int? {
         switch state {
         case .escapes(let count): count
@@ -51,7 +51,7 @@ struct EscapeSequence {
         // Alt with a key, the last character of a payload, or the BEL that ends a control string.
         case (.escapes, _), (.payload(1), _), (.string, "\u{7}"): return .ended(nil)
         case (.payload(let count), _): state = .payload(count - 1)
-        // This begins the terminator `ESC \`, which then ends like Alt with a key.
+        // `ESC \` ends a control string. In the `.escapes` state, the backslash that follows ends the sequence.
         case (.string, "\u{1B}"): state = .escapes(1)
         // No other control character belongs in a sequence.
         case (_, "\0"..<" "): return .broken

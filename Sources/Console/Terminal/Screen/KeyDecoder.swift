@@ -44,21 +44,22 @@ struct KeyDecoder {
         return Array(repeating: .key(.escape), count: count)
     }
 
-    /// Forgets a sequence whose end has not come, so that it swallows no later key.
+    /// Discards an incomplete escape sequence, so that the next key press is not taken for a part of it.
     mutating func dropSequence() { sequence = nil }
 
     /// Returns the event for one of curses' key codes, such as `KEY_UP`, if there is one. A key that is pressed with
     /// Alt is ignored, and so is every code inside a paste except its end marker.
     mutating func code(_ code: Int32) -> InputEvent? {
         // Some terminals send Alt and an arrow as Escape and that arrow.
-        let hasAlt = sequence.take()?.escapesAtPause == 1
+        let followsSingleEscape = sequence?.escapesAtPause == 1
+        sequence = nil
         switch code {
         case Self.pasteStart:
             pasted = pasted ?? String.UnicodeScalarView()
             return nil
         case Self.pasteEnd: return endPaste()
         default:
-            guard pasted == nil, !hasAlt else { return nil }
+            guard pasted == nil, !followsSingleEscape else { return nil }
             return Self.key(code: code).map(InputEvent.key)
         }
     }
@@ -79,7 +80,7 @@ struct KeyDecoder {
         case 0x09: .tab
         case 0x0A, 0x0D: .enter
         case 0x08, 0x7F: .backspace
-        // Control clears a character's upper bits. Adding them back gives `a` to `z`, or one of `\`, `]`, `^` and `_`.
+        // Holding Control clears a character's upper bits. Restoring them gives `a` to `z`, or `\`, `]`, `^` or `_`.
         case 0x01...0x1A: .control(Character(Unicode.Scalar(UInt8(scalar.value) + 0x60)))
         case 0x1C...0x1F: .control(Character(Unicode.Scalar(UInt8(scalar.value) + 0x40)))
         case 0x80...0x9F: nil

@@ -37,7 +37,8 @@ extension Screen {
     private static func pollTimeout(_ timeout: Duration?, isPasting: Bool) -> Int32 {
         let timeout_ms = milliseconds(timeout)
         guard isPasting else { return timeout_ms }
-        return timeout_ms < 0 ? pasteTimeout_ms : min(timeout_ms, pasteTimeout_ms)
+        let isUnlimited = timeout_ms < 0
+        return isUnlimited ? pasteTimeout_ms : min(timeout_ms, pasteTimeout_ms)
     }
 
     private func endPasteIfOverdue() -> [InputEvent] {
@@ -53,7 +54,7 @@ extension Screen {
         if isInputGone() { events.append(.terminate(signal: SIGHUP)) }
     }
 
-    /// Converts a timeout for `poll`, to which -1 means no limit.
+    /// Converts a timeout to milliseconds for `poll`. Nil becomes -1, which means no limit.
     private static func milliseconds(_ timeout: Duration?) -> Int32 {
         guard let timeout else { return -1 }
         let (seconds, attoseconds) = timeout.components
@@ -74,7 +75,7 @@ extension Screen {
         case SIGWINCH: return refreshSize().map { .resize($0) }
         case SIGTSTP: return .suspend
         case SIGCONT:
-            retake()
+            retakeTerminal()
             return .resumed
         default: return .terminate(signal: signal)
         }
@@ -94,13 +95,14 @@ extension Screen {
             } else {
                 // No input is left. Curses has already waited for the rest of any sequence, so a pending Escape is a
                 // key press.
-                events += decoder.pause()
+                let escapePresses = decoder.pause()
+                events += escapePresses
                 return
             }
         }
     }
 
-    /// Fetches the mouse report that curses has announced; nil during a paste, or if it is about no known button.
+    /// Fetches the mouse event after curses has returned `KEY_MOUSE`; nil during a paste, or for an unknown button.
     private func readMouseEvent() -> InputEvent? {
         var report = MEVENT()
         guard getmouse(&report) == OK, decoder.pasted == nil else { return nil }

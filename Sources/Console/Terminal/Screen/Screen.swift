@@ -20,7 +20,7 @@ package final class Screen {
     package struct Options: Sendable {
         /// Where standard output and error go while the screen is open, as a file of mode 0600; `nil` discards them.
         package var logPath: String?
-        /// Whether clicks and the wheel are reported (the terminal's own selection then needs Shift).
+        /// Whether clicks and the wheel are reported. If so, the user must hold Shift to select text in the terminal.
         package var hasMouse: Bool
         /// The maximum colour depth to use; `nil` lets the terminal and `NO_COLOR` decide.
         package var colorDepth: ColorDepth?
@@ -51,7 +51,6 @@ package final class Screen {
     let signals: Signals
     /// The invisible curses window through which input is read.
     let inputPad: UnsafeMutablePointer<WINDOW>
-    /// When the last input came.
     var lastInput = ContinuousClock.now
     var decoder = KeyDecoder()
     /// The frame that is on the terminal; nil if the next frame must be drawn in full.
@@ -118,7 +117,8 @@ package final class Screen {
         // read as Alt with that key (findings/screen-holds-escape.sh). Every dialog needs Escape to close, so mouse
         // reporting stays off inside GNU screen.
         let isInGNUScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
-        hasMouse = options.hasMouse && !isInGNUScreen && warren_capability("kmous") != nil
+        let supportsMouse = warren_capability("kmous") != nil
+        hasMouse = options.hasMouse && !isInGNUScreen && supportsMouse
         colorDepth = Self.startColors(limit: options.colorDepth)
         pairs = ColorPairs(depth: colorDepth)
         size = Size(columns: Int(warren_columns()), rows: Int(warren_lines()))
@@ -156,8 +156,8 @@ package final class Screen {
     /// again. Ask the user first if clients depend on this process.
     package func suspend() { withoutScreen(Signals.stop) }
 
-    /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
-    /// meanwhile is meant for that program.
+    /// Hands the terminal to another program, such as an editor, while `work` runs, and then draws the last frame
+    /// again. The console ignores ctrl-c during that time, because it is meant for the other program.
     package func lend<Value>(to work: () -> Value) -> Value {
         Signals.ignoringKeyboardSignals { withoutScreen(work) }
     }
@@ -216,7 +216,7 @@ package final class Screen {
 
     /// Takes over the terminal again after the process was stopped from outside and continued: the shell has changed
     /// the terminal in between.
-    func retake() {
+    func retakeTerminal() {
         // Curses does not know of the stop, and sets the terminal up again only after `endwin()`.
         endwin()
         takeTerminal()
@@ -322,14 +322,13 @@ package final class Screen {
         guard has_colors() else { return .mono }
         start_color()
         use_default_colors()
-        let noColor = variable("NO_COLOR")
-        let depth = ColorDepth.of(
-            colors: Int(warren_colors()), isDirect: tigetflag("RGB") > 0, noColor: limit == nil ? noColor : nil)
+        let noColor = limit == nil ? variable("NO_COLOR") : nil
+        let depth = ColorDepth.of(colors: Int(warren_colors()), isDirect: tigetflag("RGB") > 0, noColor: noColor)
         return min(depth, limit ?? .direct)
     }
 
-    /// Makes curses report each key at once, without echo or line editing, as well as pastes and, with `hasMouse`, the
-    /// mouse.
+    /// Makes curses report each key at once, without echo or line editing. It also makes curses recognise pastes, and
+    /// mouse events if `hasMouse` is set.
     private static func startInput(_ pad: UnsafeMutablePointer<WINDOW>, hasMouse: Bool) {
         raw()
         noecho()

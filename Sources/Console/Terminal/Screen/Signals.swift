@@ -8,7 +8,7 @@ import WarrenPOSIX
 final class Signals {
     static let handled = [SIGWINCH, SIGTSTP, SIGCONT, SIGTERM, SIGHUP, SIGINT, SIGQUIT]
 
-    /// The pipe of the open screen, for the handler.
+    /// The descriptor that the signal handler writes to. It is static because a C handler cannot capture anything.
     private nonisolated(unsafe) static var writeEnd: Int32 = -1
 
     let pipe: SelfPipe
@@ -30,8 +30,8 @@ final class Signals {
         while var former = formerActions.popLast() { warren_restore_signal(former.signal, &former.action) }
     }
 
-    /// Unblocks the signals while `wait` runs. `wait` must poll the pipe, to which any pending signals are written as
-    /// soon as they are unblocked.
+    /// Unblocks the handled signals while `wait` runs. Any pending signal is then written to `pipe` at once, so `wait`
+    /// must poll that pipe.
     func whileUnblocked<Value>(_ wait: () -> Value) -> Value {
         Screen.unblockSignals()
         defer { Screen.blockSignals() }

@@ -9,7 +9,7 @@ struct StreamRedirection {
     private let errors: Int32
     private let log: Int32
 
-    /// Duplicates both streams and opens the log; ``apply()`` redirects them.
+    /// Opens the log, and keeps duplicates of standard output and error. Nothing is redirected until ``apply()``.
     init(logPath: String?) throws(ScreenError) {
         log = open(logPath ?? "/dev/null", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         if log < 0 { throw .system(call: "open(\(logPath ?? "/dev/null"))", code: errno) }
@@ -23,14 +23,14 @@ struct StreamRedirection {
         }
     }
 
-    /// Redirects both streams to the log.
+    /// Redirects standard output and error to the log.
     func apply() {
         fflush(nil)
         dup2(log, STDOUT_FILENO)
         dup2(log, STDERR_FILENO)
     }
 
-    /// Restores both streams. Safe in a signal handler.
+    /// Points standard output and error at their original targets again. Safe in a signal handler.
     func undo() {
         dup2(terminal, STDOUT_FILENO)
         dup2(errors, STDERR_FILENO)

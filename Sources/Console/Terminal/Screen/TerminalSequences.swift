@@ -9,7 +9,7 @@ import WarrenPOSIX
 
 /// The few escape sequences that curses does not send itself.
 enum TerminalSequences {
-    /// Bracketed paste (xterm control sequences, mode 2004): pasted text comes between brackets.
+    /// Turns on bracketed paste (xterm's mode 2004), in which the terminal marks the start and end of pasted text.
     static let pasteOn = Array("\u{1B}[?2004h".utf8)
     static let pasteOff = Array("\u{1B}[?2004l".utf8)
 
@@ -30,7 +30,7 @@ enum TerminalSequences {
         return bytes + Array("\r\n".utf8)
     }
 
-    /// The longest Base64 text that is sent to the clipboard, directly and through GNU screen.
+    /// The maximum length of the Base64 text that is sent to the clipboard. GNU screen forwards far less.
     private static let maxCopyBytes = 74_994
     private static let maxCopyBytesThroughScreen = 740
 

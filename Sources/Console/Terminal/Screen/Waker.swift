@@ -4,10 +4,9 @@
 package final class Waker: Sendable {
     let pipe: SelfPipe
 
-    /// Creates a waker to pass to a screen.
-    /// - Throws: If the process may open no more files.
+    /// - Throws: If the process has run out of file descriptors.
     package init() throws(ScreenError) { pipe = try SelfPipe() }
 
-    /// Ends the wait that is under way, or the next one.
+    /// Makes ``Screen/events(timeout:)`` return: the call that is waiting now, or else the next one.
     package func wake() { SelfPipe.send(0, to: pipe.writeEnd) }
 }

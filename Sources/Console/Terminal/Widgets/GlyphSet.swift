@@ -9,7 +9,7 @@ package enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
 
     package static func < (left: GlyphSet, right: GlyphSet) -> Bool { left.rawValue < right.rawValue }
 
-    /// The largest set for a kind of terminal (the value of `TERM`) and whether the locale is UTF-8.
+    /// The largest set that a terminal can draw. `term` is the value of `TERM`, and `isUTF8` describes the locale.
     package static func best(term: String, isUTF8: Bool) -> GlyphSet {
         guard isUTF8 else { return .ascii }
         for prefix in ["vt1", "vt2", "vt3", "vt5", "ansi", "dumb", "sun", "cons25"] where term.hasPrefix(prefix) {

@@ -42,16 +42,15 @@ package struct TextField: Hashable, Sendable {
         cursor += newCharacters.count
     }
 
-    /// Handles a key; false if the field has no use for it. Besides the editing keys: ctrl-u deletes up to the cursor,
-    /// ctrl-k from the cursor on, ctrl-w deletes the word before it, ctrl-e goes to the end. With several lines,
-    /// ctrl-n begins a new one, and the arrows move between them.
+    /// Edits the text or moves the cursor, and returns false if the field does not use the key. Ctrl-e, ctrl-k, ctrl-u
+    /// and ctrl-w work as in a shell.
     @discardableResult
     package mutating func handle(_ key: Key) -> Bool {
         switch key {
         case .character(let character): insert(String(character))
         case .control("n") where takesLines: insert("\n")
-        case .up where lines.cursor > 0: moveToLine(lines.cursor - 1)
-        case .down where lines.cursor < lines.all.count - 1: moveToLine(lines.cursor + 1)
+        case .up where cursorLine > 0: moveToLine(cursorLine - 1)
+        case .down where cursorLine < lines.all.count - 1: moveToLine(cursorLine + 1)
         case .left: cursor = max(cursor - 1, 0)
         case .right: cursor = min(cursor + 1, characters.count)
         case .home: cursor = 0
@@ -77,8 +76,10 @@ package struct TextField: Hashable, Sendable {
             field.cursor = hasCursor ? cursor - line.startIndex : 0
             return field
         }
-        return (fields, characters[..<cursor].count { $0 == "\n" })
+        return (fields, cursorLine)
     }
+
+    private var cursorLine: Int { characters[..<cursor].count { $0 == "\n" } }
 
     /// Moves the cursor to the same column of another line, or to that line's end if it is shorter.
     private mutating func moveToLine(_ targetIndex: Int) {

@@ -53,15 +53,17 @@ extension Form {
         context.user = text(.user)
         context.tunnelCommand = text(.tunnel)
         // The path is made absolute, because config.yaml resolves relative paths against its own directory.
-        let needsNoResolving = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
+        let authorityPath = text(.authorityFile)
+        let needsNoResolving = authorityPath.isEmpty || authorityPath.hasPrefix("~/")
         context.authorities =
-            needsNoResolving ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
+            needsNoResolving ? authorityPath : URL(filePath: authorityPath).path(percentEncoded: false)
         context.isReadOnly = fields[.readOnly].isOn
         context.isInsecure = fields[.plainHTTP].isOn
         do throws(FileError) {
             return SaveContext(context: context, label: ContextLabel(try context.checked()), fields: fields)
         } catch {
-            // Show an error in the `contexts` section itself at the name, and any other error at the address.
+            // An error about the `contexts` key of config.yaml belongs to the form's name field, and any other error to
+            // its address field.
             throw Problem(error.field == "contexts" ? .name : .address, error.reason)
         }
     }

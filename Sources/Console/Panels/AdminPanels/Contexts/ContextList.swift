@@ -41,8 +41,9 @@ package struct ContextList: Sendable {
             lines[index].points.append(ContextLine.Point(time: now, overview: summary.overview))
         case .failure(let error):
             lines[index].error = error
-            // An empty point keeps the chart from repeating the last figures.
-            if lines[index].points.last?.ready != nil { lines[index].points.append(ContextLine.Point(time: now)) }
+            // Add one empty point after the last successful poll, so that the chart does not repeat its figures.
+            let lastPointHasFigures = lines[index].points.last?.ready != nil
+            if lastPointHasFigures { lines[index].points.append(ContextLine.Point(time: now)) }
         }
     }
 }
@@ -139,8 +140,8 @@ extension PanelContext {
         line.error != nil || now - (line.sampledAt ?? now) > ContextLine.maxAge
     }
 
-    /// The current health of a context. Unless it is already critical, a broker counts as slow once it has missed two
-    /// refreshes. Only the time since polling started counts.
+    /// The current health of a context. A broker that has missed two refreshes since polling started counts as slow,
+    /// unless its health is critical anyway.
     func health(of line: ContextLine) -> ContextLine.Health {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
         let waitingSince = max(since, line.sampledAt ?? since)

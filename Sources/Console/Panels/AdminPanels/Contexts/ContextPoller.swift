@@ -16,7 +16,7 @@ extension PanelEffect {
     }
 }
 
-/// Polls these contexts, and no others.
+/// A request to poll the contexts in `names`, and to stop polling any others.
 struct PollContexts: PanelRequest {
     let names: [String]
 

@@ -6,7 +6,8 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenReports
 
-/// A context at one moment. Its health and its age change even while no answer arrives.
+/// A context as its row shows it. `health` and `age` are recomputed for each frame, because they change even while no
+/// answer arrives.
 struct ContextRow: Sendable {
     let line: ContextLine
     fileprivate var health: ContextLine.Health
@@ -17,7 +18,7 @@ struct ContextRow: Sendable {
     fileprivate var nodesUp: Int? { line.summary?.nodes?.count { $0.running != false } }
 }
 
-/// Contexts as rows of the list of contexts.
+/// The columns, rows and descriptions of the Contexts panel.
 enum ContextRows {
     static let columns: [Column<ContextRow>] =
         [

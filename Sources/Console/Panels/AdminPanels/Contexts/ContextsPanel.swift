@@ -7,7 +7,7 @@ import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// The list of contexts: one line for each context.
+/// Lists the configured brokers, which are called contexts, and switches between them.
 package struct ContextsPanel: ListPanel, BackgroundPanel {
     package static let title = PanelTitle(tab: "Contexts", summary: "all configured brokers; enter switches")
     package static let isPerVhost = false
@@ -70,7 +70,7 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         ])
     }
 
-    /// The charts compare one broker for every so many columns of the panel's width.
+    /// The panel width, in columns, that each broker in the comparison charts needs.
     private static let columnsPerBroker = 32
 
     /// Makes the open action switch to the selected context. Returns nil to let any other action run as usual.

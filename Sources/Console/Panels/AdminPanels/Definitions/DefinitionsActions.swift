@@ -107,8 +107,9 @@ extension Mutation {
             })
     }
 
-    /// Imports the differences on the screen, but fails if the broker has changed since they were found. After the
-    /// import it compares again, to show what still differs.
+    /// Imports the differences in `comparison`, but fails if the broker has changed since they were found. After the
+    /// import it compares again, to show what still differs. `isFiltered` adds a warning that rows hidden by the
+    /// list's filter are imported too.
     static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> Mutation {
         let request = comparison.request
         let differencesToSend = comparison.differences.filter(\.isSent)
@@ -171,14 +172,15 @@ extension DefinitionsComparison {
             return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
         }
         let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
+        let newVhostNote = addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil
+        let blockedNote = blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."
         return [
             loginWarning,
             isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
             countsByKind(.added, "Added"),
             countsByKind(.changed, "Replaced"),
-            "No definition is deleted."
-                + (blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."),
-            addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
+            "No definition is deleted." + blockedNote,
+            newVhostNote,
         ].compactMap { $0 } + notes
     }
 }
@@ -245,7 +247,8 @@ extension Form {
 
     /// The broker that the form names: a context, or a URL with an optional login.
     ///
-    /// - Throws: A problem if the name is missing or contains a login, or if the login does not fit the name.
+    /// - Throws: A problem if the name is missing or contains a login, a login is given for a context, or a user is
+    ///   given without a password.
     private static func otherBroker(from fields: [Field]) throws(Problem) -> OtherBroker {
         let other = OtherBroker(
             name: fields[.broker].text, user: fields[.user].nonEmptyText, password: fields[.password].nonEmptyText)

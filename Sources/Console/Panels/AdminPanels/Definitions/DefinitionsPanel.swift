@@ -49,7 +49,10 @@ package struct DefinitionsPanel: ListPanel {
         // A section of fields for this broker, and another for the source of the comparison.
         let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
         for (title, side) in sides {
-            let existsOnThisSide = difference.fields.contains { difference.isInBoth || $0[keyPath: side] != nil }
+            // A definition that both sides have gets both sections, even if one side has only default values.
+            let existsOnThisSide = difference.fields.contains { field in
+                difference.isInBoth || field[keyPath: side] != nil
+            }
             guard existsOnThisSide else { continue }
             detail.head(title)
             for field in difference.fields { detail.add(field.name, field[keyPath: side] ?? "default") }
@@ -74,7 +77,7 @@ package struct DefinitionsPanel: ListPanel {
         }
     }
 
-    /// Draws the help paragraphs from the top, as far as they fit. A paragraph's text is indented past its key.
+    /// Draws as much of the help text as fits. An action's description is indented to the right of its shortcut key.
     private static func drawHelp(
         _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
     ) {

@@ -4,7 +4,6 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// Federation links as rows of a list.
 enum FederationRows {
     static let columns: [Column<FederationLink>] = [
         .field("name", "the federated exchange or queue", text: \.resource),

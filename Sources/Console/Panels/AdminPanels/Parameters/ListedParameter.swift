@@ -3,7 +3,7 @@ import WarrenChanges
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// A runtime parameter or a global parameter. The copies that the console keeps have their passwords hidden.
+/// A runtime parameter or a global parameter. Passwords are hidden before a parameter is stored in the polled list.
 struct ListedParameter: Hashable, Sendable, Encodable {
     /// The component name that the list and the form use for global parameters, which have no component.
     static let global = "global"
@@ -41,17 +41,20 @@ struct ListedParameter: Hashable, Sendable, Encodable {
     }
 
     /// The parameter as the broker has it now, with its passwords; nil if there is none.
-    func stored(_ endpoint: any Inspecting) async throws(EndpointError) -> ListedParameter? {
+    func readCurrent(_ endpoint: any Inspecting) async throws(EndpointError) -> ListedParameter? {
         try await Self.read(endpoint, vhost: vhost).first { $0.ref == ref }
     }
 }
 
 extension JSONValue {
 
-    /// Restores the hidden passwords in a value that the user has edited. `shown` is the value before editing, with its
-    /// passwords hidden, and `stored` is the broker's value. Each unedited part is replaced by its stored value.
-    /// Returns nil if an edited part still contains a hidden password, because a stored password must not be sent to a
-    /// different address.
+    /// Puts the real passwords back into a value that the user has edited with `***` in their place.
+    ///
+    /// - Parameters:
+    ///   - shown: The value before editing, with its passwords hidden.
+    ///   - stored: The broker's value. It replaces each part that the user has not edited.
+    /// - Returns: Nil if an edited part still contains `***`. The edit may have changed a URI's host, which must not be
+    ///   sent the stored password.
     func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
         if self == shown { return stored }
         switch (self, shown, stored) {
@@ -65,11 +68,13 @@ extension JSONValue {
             }
             return .object(restored)
         case (.array(let values), .array(let shown)?, .array(let stored)?) where shown.count == stored.count:
-            let restored = values.compactMap { value in
+            let restored = values.compactMap { value -> JSONValue? in
                 // An element is matched by its value, because the user may have reordered the array.
-                shown.firstIndex(of: value).map { stored[$0] } ?? value.restoringPasswords(shown: nil, stored: nil)
+                if let uneditedIndex = shown.firstIndex(of: value) { return stored[uneditedIndex] }
+                return value.restoringPasswords(shown: nil, stored: nil)
             }
-            return restored.count == values.count ? .array(restored) : nil
+            let areAllRestored = restored.count == values.count
+            return areAllRestored ? .array(restored) : nil
         default:
             let containsHiddenPassword = filling(password: "") != self
             return containsHiddenPassword ? nil : self

@@ -59,7 +59,7 @@ extension Mutation {
         async throws(EndpointError)
     {
         let endpoint = try context.endpoint.configuring
-        let storedParameter = try await editedParameter.stored(endpoint)
+        let storedParameter = try await editedParameter.readCurrent(endpoint)
         guard storedParameter?.hidingPasswords.value == shown,
             let value = editedParameter.value.restoringPasswords(shown: shown, stored: storedParameter?.value)
         else { throw .notBegun("the change", reason: "the parameter has changed on the broker; open it again") }
@@ -97,7 +97,7 @@ extension Mutation {
     private static func blastRadius(ofClearing parameter: ListedParameter, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
-        guard let storedParameter = try await parameter.stored(endpoint) else {
+        guard let storedParameter = try await parameter.readCurrent(endpoint) else {
             throw .notFound("parameter '\(parameter.name)'")
         }
         if parameter.component == ParameterInfo.operatorPolicyComponent {
@@ -120,7 +120,7 @@ extension Mutation {
 }
 
 extension Form {
-    /// Adds a parameter, or changes the value of an existing one.
+    /// The form to add a parameter, or to change the value of an existing one.
     static func parameter(_ existingParameter: ListedParameter?, _ state: any PanelContext) -> Form {
         let listedParameters = state.monitor[.parameters].value ?? []
         return Form(
@@ -152,7 +152,8 @@ extension Form {
         ]
     }
 
-    /// The typed JSON, with the typed password, if any, in place of every `***`. `shown` is the value before editing.
+    /// Parses the JSON in the value field. If the user has entered a password, it replaces every `***`. `shown` is the
+    /// value before editing.
     ///
     /// - Throws: A problem if the text is not JSON, the password has no `***` to replace, or an edited part still has a
     /// `***`.
@@ -165,7 +166,8 @@ extension Form {
         if !password.isEmpty, filledValue == value {
             throw Problem(.value, "write *** where the password belongs")
         }
-        // The stored value is read only when saving. `shown` stands in for it here, to find a *** in an edited part.
+        // This trial run only looks for a *** in an edited part. It does not need the broker's value, so `shown` is
+        // passed in its place.
         let canRestorePasswords = filledValue.restoringPasswords(shown: shown, stored: shown) != nil
         guard canRestorePasswords else {
             throw Problem(.password, "a new or changed address has ***: type its password here")
@@ -173,7 +175,7 @@ extension Form {
         return filledValue
     }
 
-    /// The parameter that the identity fields name. Its value is null until the caller sets it.
+    /// Creates a parameter from the name, component and vhost fields. Its value is null until the caller sets it.
     ///
     /// - Throws: A problem if the name, component or vhost is invalid, or the parameter is already listed.
     private static func newParameter(_ fields: [Field], _ listedParameters: [ListedParameter]) throws(Problem)

@@ -1,6 +1,6 @@
 import WarrenManagementModel
 
-/// One regular expression of a permission, and what it allows in plain words.
+/// Describes one of a permission's regular expressions in plain words.
 struct NameRule {
     let expression: String
 
@@ -48,8 +48,9 @@ struct NameRule {
             let isAlphanumeric = character.isLetter || character.isNumber
             let isSpecial = isEscaped ? isAlphanumeric : "^$.?*+()[]{}".contains(character)
             if isSpecial { return nil }
-            isEscaped = !isEscaped && character == "\\"
-            if !isEscaped { text.append(character) }
+            let startsEscape = !isEscaped && character == "\\"
+            if !startsEscape { text.append(character) }
+            isEscaped = startsEscape
         }
         return isEscaped ? nil : text
     }

@@ -7,7 +7,7 @@ import WarrenTerminal
 
 /// The detail of a user's permissions in a vhost: a summary in words, and the rights on each queue and exchange.
 extension ObjectDetail {
-    /// The maximum number of queues, and of exchanges, that are listed. The others are counted.
+    /// The maximum number of rows in the table of queues, and in the table of exchanges.
     private static let maxListed = 500
 
     /// The total width, in columns, of the border, its padding and a row's indentation.
@@ -60,8 +60,8 @@ extension ObjectDetail {
     /// Adds a line for a permission, with a link to its cell in the Permissions panel.
     package mutating func add(_ permission: PermissionInfo, named name: String) {
         let link = Link(opens: .permission(user: permission.user, vhost: permission.vhost))
-        lines.append(
-            .row("\(TextWidth.padRight(name, max(20, TextWidth.of(name))))  \(permission.expressions)", .text, link))
+        let paddedName = TextWidth.padRight(name, max(20, TextWidth.of(name)))
+        lines.append(.row("\(paddedName)  \(permission.expressions)", .text, link))
     }
 
     private mutating func addTopicPermissions(of cell: PermissionCell) {
@@ -94,6 +94,7 @@ extension ObjectDetail {
                 + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
         }
         let counts = "\(title) \(usableObjects.count.grouped) of \(objects.count.grouped) usable"
+        // Rows are indented by two columns and headings are not, so the heading's first cell is wider.
         head(line(counts, nameWidth + 2, columns.map(\.heading)))
         let topics = cell.topics
         for object in listedObjects {

@@ -63,20 +63,27 @@ extension Precondition {
     }
 
     fileprivate static let cellWithPermission = Precondition { state in
-        state.targetCell.flatMap { $0.permission == nil ? "\($0.user.name) has no permission in \($0.vhost)" : nil }
+        guard let cell = state.targetCell, cell.permission == nil else { return nil }
+        return "\(cell.user.name) has no permission in \(cell.vhost)"
     }
 
     fileprivate static let cellWithTopics = Precondition { state in
-        state.targetCell.flatMap { $0.topics.isEmpty ? "\($0.user.name) has no topic permission in \($0.vhost)" : nil }
+        guard let cell = state.targetCell, cell.topics.isEmpty else { return nil }
+        return "\(cell.user.name) has no topic permission in \(cell.vhost)"
     }
 }
 
 extension PanelContext {
     fileprivate var targetCell: PermissionCell? { panel == .permissions ? cell(list.target) : nil }
 
-    /// Asks the user to choose one of a cell's topic permissions, unless there is only one choice. If `orNew` is true,
-    /// adding a new one is a choice too. `verb` labels the form's button. `next` receives the chosen permission, or nil
-    /// for a new one.
+    /// Asks which of a user's topic permissions in a vhost to act on. The question is skipped if there is only one
+    /// choice.
+    ///
+    /// - Parameters:
+    ///   - cell: The user and the vhost.
+    ///   - verb: The label of the form's button.
+    ///   - orNew: Whether adding a new topic permission is a choice too.
+    ///   - next: Receives the chosen permission, or nil for a new one.
     fileprivate func chooseTopic(
         of cell: PermissionCell, verb: String, orNew: Bool,
         then next: @escaping @Sendable (any PanelContext, TopicPermissionInfo?) -> [PanelEffect]
@@ -166,7 +173,6 @@ extension Mutation {
 extension Form {
     private static let expressionHint = ".* for all, empty for none, ^app\\. for a prefix"
 
-    /// The form that sets a user's permission in a vhost.
     static func permission(_ cell: PermissionCell, at now: Duration) -> Form {
         let currentPermission = cell.permission
         return Form(

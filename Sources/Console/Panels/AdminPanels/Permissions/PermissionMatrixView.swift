@@ -55,7 +55,7 @@ enum PermissionMatrixView {
             list, visibleColumns: firstColumn..<firstColumn + visibleVhosts.count, of: vhosts.count, state, &canvas)
     }
 
-    /// Writes the legend into the border, and which vhosts are visible if they do not all fit.
+    /// Writes the legend into the border. If not all vhosts fit, it also writes which of them are visible.
     private static func drawBorderNotes(
         _ list: ObjectList, visibleColumns: Range<Int>, of vhostCount: Int, _ state: any PanelContext,
         _ canvas: inout Canvas
@@ -71,9 +71,12 @@ enum PermissionMatrixView {
 
     /// Returns the width of each vhost's column: an equal share of `matrixWidth`, or more if a vhost's name needs it.
     private static func cellWidth(for vhosts: [String], in matrixWidth: Int) -> Int {
-        let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
-        let widthForVhostName = min(longestVhost, 20) + 2
-        let equalShare = min(56, matrixWidth / max(1, vhosts.count))
+        let minNameWidth = 7
+        let maxNameWidth = 20
+        let maxCellWidth = 56
+        let longestVhost = vhosts.reduce(minNameWidth) { max($0, TextWidth.of($1)) }
+        let widthForVhostName = min(longestVhost, maxNameWidth) + 2
+        let equalShare = min(maxCellWidth, matrixWidth / max(1, vhosts.count))
         return min(matrixWidth, max(widthForVhostName, equalShare))
     }
 

@@ -26,7 +26,9 @@ package struct PermissionsPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, listsObjects: ref == objectShownInDetail(state), state) }
+        guard let cell = state.cell(ref) else { return nil }
+        let isShownInDetail = ref == objectShownInDetail(state)
+        return ObjectDetail(rightsOf: cell, listsObjects: isShownInDetail, state)
     }
 
     /// The cell whose detail view is open. If there is none, a tall screen shows the selected cell in detail, unless
@@ -60,13 +62,13 @@ package struct PermissionsPanel: ListPanel {
 }
 
 extension ObjectRef {
-    /// A cell of the matrix, or with an empty vhost the row of a user.
+    /// Refers to a cell of the permissions matrix. If `vhost` is empty, it refers to the user's whole row.
     static func permission(user: String, vhost: String) -> ObjectRef {
         ObjectRef(.permissions, ObjectID(vhost: vhost, name: user))
     }
 }
 
-/// One user in one vhost.
+/// A cell of the permissions matrix: one user's permissions in one vhost.
 package struct PermissionCell: Sendable {
     package let user: ListedUser
     package let vhost: String
@@ -81,14 +83,14 @@ extension PanelContext {
     /// The vhosts that are the columns of the matrix: the one that the console is limited to, or else all of them.
     var matrixVhosts: [String] { pageRequest.vhost.map { [$0] } ?? vhosts }
 
-    /// The vhost of the selected column.
     var selectedMatrixVhost: String? {
         let vhosts = matrixVhosts
         let chosenVhost = self[PermissionsPanel.self].vhost
         return vhosts.first { $0.exact == chosenVhost.exact } ?? vhosts.first
     }
 
-    /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
+    /// The cell of the permissions matrix that `ref` names. If `ref` names only a user, the selected vhost is used.
+    /// Nil if the user is not listed.
     package func cell(_ ref: ObjectRef?) -> PermissionCell? {
         guard let id = ref?.id, let user = monitor.user(named: id.name) else { return nil }
         let vhost: String? = id.vhost.isEmpty ? selectedMatrixVhost : id.vhost

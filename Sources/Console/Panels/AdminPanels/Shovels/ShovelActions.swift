@@ -24,7 +24,6 @@ extension ShovelInfo {
 }
 
 extension Mutation {
-    /// Restarts a dynamic shovel.
     package static func restartShovel(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "shovel", title: id.name),

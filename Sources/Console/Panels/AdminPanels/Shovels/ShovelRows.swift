@@ -3,7 +3,6 @@ import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// Shovels as rows of a list.
 enum ShovelRows {
     static let columns: [Column<ShovelInfo>] = [
         .field("name", "the shovel's full name", text: \.name).searched,
@@ -34,7 +33,7 @@ enum ShovelRows {
     }
 }
 
-/// A URI for a narrow column: host, port and vhost. A URI without a host means the broker itself.
+/// Shortens a URI to its host, port and vhost. A URI without a host is shown as "this broker".
 func brokerTitle(_ uri: String) -> String {
     let parts = uri.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
     guard let afterScheme = parts.dropFirst().first else { return uri }
@@ -93,7 +92,6 @@ extension ShovelInfo.End {
 }
 
 extension ObjectDetail {
-    /// A shovel with its ends and its definition.
     init(_ shovel: ShovelInfo) {
         self.init()
         add("state", shovel.stateText, shovel.role)

@@ -35,7 +35,7 @@ extension PolledList<[ShovelInfo]> {
 extension Inspecting {
     /// This endpoint as one that manages shovels and federation links.
     ///
-    /// - Throws: `EndpointError.refused` if the product has neither.
+    /// - Throws: `EndpointError.refused` if the broker supports neither shovels nor federation.
     func forwarding() async throws(EndpointError) -> any Forwarding {
         let capabilities = try await capabilities()
         if capabilities.forwardsMessages, let endpoint = self as? any Forwarding { return endpoint }

@@ -13,7 +13,7 @@ package struct ListedUser: Hashable, Sendable, Encodable {
     var limits: [String: Int] = [:]
     /// One permission for each vhost that the user may access.
     package var permissions: [PermissionInfo] = []
-    /// At most one for each vhost and exchange.
+    /// At most one for each combination of vhost and exchange.
     var topicPermissions: [TopicPermissionInfo] = []
 
     package enum CodingKeys: String, CodingKey {
@@ -37,8 +37,6 @@ package struct ListedUser: Hashable, Sendable, Encodable {
         }
     }
 
-    /// Reads one user.
-    ///
     /// - Throws: `EndpointError.notFound` if the user no longer exists.
     package static func read(_ endpoint: any Inspecting, user name: String) async throws(EndpointError) -> ListedUser {
         guard let user = try await read(endpoint, named: name).first else { throw .notFound("user '\(name)'") }
@@ -64,7 +62,7 @@ package struct ListedUser: Hashable, Sendable, Encodable {
 }
 
 extension ListedUser {
-    /// The fields of the filter, in the list of users and in the matrix of permissions.
+    /// The fields by which users can be filtered, in both the Users panel and the Permissions panel.
     package static let fields: [Column<ListedUser>] = [
         .field("name", "the user's full name", text: \.name),
         .field("tags", "all its tags, with commas between them", text: { $0.tags.joined(separator: ",") }),

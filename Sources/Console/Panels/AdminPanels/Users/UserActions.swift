@@ -106,8 +106,8 @@ struct UserChange: Hashable, Sendable {
 }
 
 extension Mutation {
-    /// Adds or changes a user. Only a change that would lock this console out is confirmed, so the blast radius
-    /// describes just that case.
+    /// Adds or changes a user. The form asks for confirmation only if the change would lock this console out, so the
+    /// confirmation's text (the blast radius) assumes that case.
     static func setUser(_ change: UserChange) -> Mutation {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
@@ -166,6 +166,7 @@ extension Form {
         let takenNames = state.monitor[.users].value?.map(\.name) ?? []
         let (title, verb) = existingUser.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
         guard let existingUser, existingUser.name.exact == state.login.exact else {
+            // This is not the console's own login, so the change is sent without a confirmation.
             return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
                 .setUser(try userChange(fields, existingUser, taken: takenNames))
             }
@@ -224,9 +225,10 @@ extension Form {
             }
             return .new(typedPassword)
         }
-        if let existingUser, wantsNoPassword == !existingUser.hasPassword {
-            // The user has neither typed a password nor changed the "no password" switch.
-            return .kept
+        if let existingUser {
+            let hadNoPassword = !existingUser.hasPassword
+            let isSwitchUnchanged = wantsNoPassword == hadNoPassword
+            if isSwitchUnchanged { return .kept }
         }
         guard wantsNoPassword else { throw Problem(.password, "type a password, or switch on \"no password\"") }
         return .removed

@@ -6,7 +6,6 @@ import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
 
-/// Every user, with tags and limits.
 package struct UsersPanel: ListPanel {
     package static let title = PanelTitle(tab: "Users", summary: "users: passwords, tags and limits")
     package static let needs: [Precondition] = [.tag(.administrator)]

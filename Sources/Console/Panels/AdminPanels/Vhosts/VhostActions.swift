@@ -42,7 +42,7 @@ extension VhostInfo {
             ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection lifts that" : nil
     }
 
-    /// The settings that the form can change, as they are now.
+    /// The current values of the settings that the vhost form can change.
     fileprivate var editableMetadata: VhostMetadata {
         VhostMetadata(name: name, description: description ?? "", tags: tags ?? [], defaultQueueType: defaultQueueType)
     }
@@ -146,7 +146,7 @@ extension Form {
                 .text(.tags, existingVhost?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
         let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
-        // The choices that are real queue types. Choosing "broker's default" matches none of them, and sets no type.
+        // The queue type field may also offer "broker's default". That choice is not in this list, so it sets no type.
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
             fields.append(queueTypeField(current: existingVhost?.info.defaultQueueType, broker))

@@ -6,7 +6,6 @@ package import WarrenMonitor
 package import WarrenPanelKit
 import WarrenQueuePanels
 
-/// Every vhost, with its limits and its default queue type.
 package struct VhostsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Vhosts", summary: "virtual hosts: limits and default queue type")
     package static let polls: Set<Resource> = [.list(.listedVhosts)]
@@ -50,7 +49,7 @@ package struct ListedVhost: Hashable, Sendable, Encodable {
 
     package var info: VhostInfo
     var limits: [String: Int] = [:]
-    /// Nil if the user may not see them.
+    /// Nil if the console's user may not list permissions.
     package var permissions: [PermissionInfo]?
 
     /// Reads every vhost with its limits. Permissions are read only for an administrator, or if the console's user is

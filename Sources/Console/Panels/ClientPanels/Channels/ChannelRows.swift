@@ -4,7 +4,6 @@ import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenPanelKit
 
-/// Channels as rows of a list.
 package enum ChannelRows {
     package static let columns: [Column<ChannelInfo>] = [
         .field("name", "the channel's full name", text: \.name).searched,
@@ -117,8 +116,8 @@ extension ChannelInfo {
             let waitingCount = messagesUnconfirmed.map(Double.init)
         else { return nil }
         let neverConfirmed = Double(publish.value) - Double(confirms.value)
-        // RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. So allow a difference of one
-        // second's worth of publishes, and at least 1.
+        // In RabbitMQ 4.3.6 the publish counter can run ahead of the confirmed and waiting counts. So allow a
+        // difference of one second's worth of publishes, and at least 1.
         let countersShowNacks = neverConfirmed > waitingCount + max(1, publishRate)
         // More than a tenth of the publishes must be unaccounted for.
         let ratesShowNacks = publishRate - confirmRate - waitingCount > publishRate / 10

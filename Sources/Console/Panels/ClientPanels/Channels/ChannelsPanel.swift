@@ -5,7 +5,6 @@ package import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// Every channel.
 package struct ChannelsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Channels", key: "5", summary: "every channel")
     package static let polls: Set<Resource> = [.channels]
@@ -68,17 +67,18 @@ package struct ChannelsPanel: ListPanel {
 }
 
 extension ShownProblems {
-    /// The problems of a channel's connection that this channel contributes to, judging by its counters.
+    /// Problems are diagnosed for whole connections. This returns those that the channel's own counters show it to be
+    /// involved in.
     package func of(_ channel: ChannelInfo) -> [Problem] {
         guard let connection = channel.connectionName else { return [] }
         return self[.connection(connection)].filter { problem in
             switch problem.kind {
             case .unroutable:
-                channel.messageStats?.dropUnroutable?.value ?? 0 > 0
-                    || channel.messageStats?.returnUnroutable?.value ?? 0 > 0
-            case .unconfirmed: channel.messagesUnconfirmed ?? 0 > 0
-            case .silentPublisher: channel.messageStats?.publish?.value ?? 0 > 0
-            default: channel.messagesUnacknowledged ?? 0 > 0
+                (channel.messageStats?.dropUnroutable?.value ?? 0) > 0
+                    || (channel.messageStats?.returnUnroutable?.value ?? 0) > 0
+            case .unconfirmed: (channel.messagesUnconfirmed ?? 0) > 0
+            case .silentPublisher: (channel.messageStats?.publish?.value ?? 0) > 0
+            default: (channel.messagesUnacknowledged ?? 0) > 0
             }
         }
     }

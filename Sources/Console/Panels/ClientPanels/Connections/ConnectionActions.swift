@@ -38,16 +38,16 @@ extension Action {
 
 extension Precondition {
     fileprivate static let closableConnection = Precondition.endpoint { endpoint, state in
-        guard let user = endpoint.user, !user.has(.administrator),
-            let owner = state.panelType.clients(state).compactMap(\.user).first(where: { $0.exact != user.name.exact })
-        else { return nil }
+        guard let user = endpoint.user, !user.has(.administrator) else { return nil }
+        let owners = state.panelType.clients(state).compactMap(\.user)
+        guard let owner = owners.first(where: { $0.exact != user.name.exact }) else { return nil }
         return "the connection belongs to \(owner); \(user.name) requires the administrator tag to close it"
     }
 }
 
 extension Mutation {
-    /// Closes the connection called `name`. `client` is the name to show in its place, and the broker passes `reason`
-    /// on to the client.
+    /// Closes the connection called `name`. Dialogs show the client's name, `client`, if it is given. The broker passes
+    /// `reason` on to the client.
     package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
         Mutation(
             words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
@@ -71,8 +71,9 @@ extension BlastRadius {
     static func closing(_ connection: ConnectionInfo) -> BlastRadius {
         let channels = connection.channels.map { $0.counting("channel") }
         // Several connections may have the same client name, so add the address unless the title already contains it.
-        let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
-        let client = "\(connection.title)\(address) (user \(connection.user ?? "–"))"
+        var addressNote = ""
+        if let address = connection.address, !connection.title.contains(address) { addressNote = " at " + address }
+        let client = "\(connection.title)\(addressNote) (user \(connection.user ?? "–"))"
         return BlastRadius { age in
             [
                 "\(client) loses \(channels ?? "its channels") (\(age)).",

@@ -4,7 +4,6 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// Client connections as rows of a list.
 enum ConnectionRows {
     static let columns: [Column<ConnectionInfo>] = [
         .field("name", "the connection's full name", text: \.name).searched,

@@ -5,7 +5,6 @@ package import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// Every client connection.
 package struct ConnectionsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Connections", key: "4", summary: "every client connection")
     package static let polls: Set<Resource> = [.connections, .channels]

@@ -31,7 +31,7 @@ private struct SessionLines {
     private let vhost: String?
     private let addressWidth: Int
 
-    /// Builds the lines from the monitor's detail request, or a note that says why there are no sessions to show.
+    /// Lists the sessions that the monitor has fetched for `connection`. If there are none to show, a note says why.
     init(_ connection: ConnectionInfo, _ state: any PanelContext) {
         vhost = connection.vhost
         addressWidth = min(56, max(12, state.panelSize.columns / 2 - 10))
@@ -71,7 +71,7 @@ private struct SessionLines {
         let name = link.name ?? Figures.notProvided
         let text = tableRow(
             hasTimedOut ? "timed out" : direction, link.address ?? "(named by each message)", figures, name)
-        let target = vhost.flatMap(link.object)
+        let target = vhost.flatMap { link.object(in: $0) }
         lines.append(.row(text, hasTimedOut ? .warning : .text, target.map { ObjectDetail.Link(opens: $0) }))
     }
 

@@ -4,7 +4,6 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// Consumers as rows of a list.
 enum ConsumerRows {
     static let columns: [Column<ListedConsumer>] = [
         // Make the address searchable, because no column shows it for a client that has a name.

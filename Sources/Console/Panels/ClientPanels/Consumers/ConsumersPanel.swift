@@ -57,7 +57,6 @@ package struct ConsumersPanel: ListPanel {
         return [client]
     }
 
-    /// The queue of a listed consumer.
     package static func queue(of ref: ObjectRef, _ monitor: MonitorState) -> QueueID? {
         consumer(ref, monitor)?.info.queue
     }
@@ -67,7 +66,8 @@ private func consumer(_ ref: ObjectRef, _ monitor: MonitorState) -> ListedConsum
     monitor[.consumers].value?.items.first { $0.id == ref.id }?.extendingAckWait(from: monitor.history)
 }
 
-/// The problems that a client causes as a consumer of this queue. Its other problems are left out.
+/// The problems that the consumer's client causes on the queue that it consumes. Problems that the client causes as a
+/// publisher, or on other queues, are left out.
 private func problemsCaused(by consumer: ListedConsumer, _ state: any PanelContext) -> [Problem] {
     guard let connection = consumer.info.channelDetails?.connectionName else { return [] }
     return state.problems[.connection(connection)].filter {

@@ -28,14 +28,12 @@ struct ListedConsumer: Sendable {
         var length = Duration.zero
     }
 
-    /// Pairs a consumer with its channel. Several AMQP 1.0 links may have the same tag and queue; `twin` is the number
-    /// of such links listed before this one, and keeps their IDs distinct.
-    init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
+    /// Pairs a consumer with its channel. Several AMQP 1.0 links may have the same tag and queue, so
+    /// `identicalLinksBefore` is used to keep their IDs distinct.
+    init(_ info: ConsumerInfo, channel: ChannelInfo?, identicalLinksBefore: Int = 0) {
         let channelOrQueue = info.channelDetails?.name ?? info.queue?.name ?? ""
-        id = ObjectID(
-            vhost: info.queue?.vhost ?? "",
-            name: "\(info.consumerTag) on \(channelOrQueue)" + (twin > 0 ? " (\(twin + 1))" : "")
-        )
+        let numberSuffix = identicalLinksBefore > 0 ? " (\(identicalLinksBefore + 1))" : ""
+        id = ObjectID(vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(channelOrQueue)" + numberSuffix)
         self.info = info
         self.channel = channel
     }
@@ -45,7 +43,6 @@ struct ListedConsumer: Sendable {
     /// The client's name, else its product and address.
     var client: String? { info.channelDetails?.clientTitle }
 
-    /// "manual" or "auto".
     var ackMode: String? { info.ackRequired.map { $0 ? "manual" : "auto" } }
 
     /// The unacknowledged deliveries of its channel.
@@ -92,7 +89,7 @@ extension ListedConsumer: Encodable {
 }
 
 extension PolledList<Page<ListedConsumer>> {
-    /// At most this many consumers are listed, and this many channels are requested.
+    /// The limit on the number of listed consumers, and also on the number of channels that are requested for them.
     static let maxConsumers = Wiring.maxConsumers
 
     static let consumers = Self(
@@ -133,7 +130,8 @@ extension Page<ListedConsumer> {
             let name = info.channelDetails?.name
             let identicalLinksBefore = linkCounts[info] ?? 0
             if info.isLink { linkCounts[info] = identicalLinksBefore + 1 }
-            return ListedConsumer(info, channel: name.flatMap { channelsByName[$0] }, twin: identicalLinksBefore)
+            let channel = name.flatMap { channelsByName[$0] }
+            return ListedConsumer(info, channel: channel, identicalLinksBefore: identicalLinksBefore)
         }
         self.init(
             items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.maxConsumers,

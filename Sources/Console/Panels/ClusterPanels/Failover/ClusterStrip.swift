@@ -13,7 +13,7 @@ import WarrenTerminal
 enum ClusterStrip {
     /// The minimum number of rows that the strip must leave for the timeline below it.
     private static let minTimelineRows = 11
-    /// The narrowest and the widest column of the matrix.
+    /// The range of widths for a column of the connectivity matrix.
     private static let cellWidths = 9...18
     /// The width of the matrix's REACHABLE column, which shows whether each node answers this console.
     private static let heartbeatWidth = 16
@@ -21,13 +21,13 @@ enum ClusterStrip {
     private static let tallPanelRows = 32
     /// The minimum panel width, in columns, at which the strip is shown.
     private static let minColumns = 60
-    /// The columns that the second box needs beside the matrix.
+    /// The minimum width, in columns, of the Probe or Evidence box beside the matrix.
     private static let minSideColumns = 56
 
     /// The width of a column of the matrix: enough for the short node names, within `cellWidths`.
     private static func cellWidth(_ state: any PanelContext) -> Int {
         let names = state.nodeNames
-        let widest = state.monitor.cluster.nodes.widest { names.fit($0.name, 0) } + 1
+        let widest = state.monitor.cluster.nodes.widest { names.shortened($0.name) } + 1
         return min(max(widest, cellWidths.lowerBound), cellWidths.upperBound)
     }
 
@@ -35,13 +35,15 @@ enum ClusterStrip {
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
         let cluster = state.monitor.cluster
         let probe = state.monitor.probe
-        // Count the rows under status lines too, so that a status line does not make the strip disappear.
+        // Include the rows that status lines have taken from the panel, so that they do not make the strip disappear.
         let rows = size.rows + state.coveredRows
         let isNeeded = rows >= tallPanelRows || cluster.nodes.contains { $0.state != .running }
-        let showsCluster = cluster.isAsked && cluster.nodes.count > 1 && isNeeded
+        let pollsEachNode = cluster.isAsked
+        let showsCluster = pollsEachNode && cluster.nodes.count > 1 && isNeeded
         guard probe != nil || showsCluster, size.columns >= minColumns else { return 0 }
         // One row for each node, and four for the borders, the heading and the summary line.
-        let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
+        let matrixNodeCount = pollsEachNode ? cluster.nodes.count : 0
+        let height = max(matrixNodeCount, probe?.nodes.count ?? 0, 1) + 4
         return rows - height >= minTimelineRows ? height : 0
     }
 
@@ -52,7 +54,8 @@ enum ClusterStrip {
         let size = canvas.size
         let preferredMatrixWidth = 4 + heartbeatWidth + cellWidth(state) * (cluster.nodes.count + 1)
         let hasRoomForBoth = size.columns - preferredMatrixWidth >= minSideColumns
-        let matrixFits = cluster.isAsked && preferredMatrixWidth <= size.columns
+        let pollsEachNode = cluster.isAsked
+        let matrixFits = pollsEachNode && preferredMatrixWidth <= size.columns
         let probeTakesAllRoom = state.monitor.probe != nil && !hasRoomForBoth
         let hasMatrix = matrixFits && !probeTakesAllRoom
         let matrixWidth = hasRoomForBoth ? preferredMatrixWidth : size.columns
@@ -93,7 +96,7 @@ enum ClusterStrip {
         let firstPeerColumn = columnWidth + heartbeatWidth
         canvas.put("REACHABLE", .header, column: columnWidth, row: 0)
         for (index, node) in cluster.nodes.enumerated() {
-            let name = TextWidth.cutMiddle(names.fit(node.name, 0), columnWidth - 1)
+            let name = TextWidth.cutMiddle(names.shortened(node.name), columnWidth - 1)
             canvas.put(name, .header, column: firstPeerColumn + index * columnWidth, row: 0)
             canvas.put(name, node.state.role, column: 0, row: index + 1)
             let contact = cluster.contacts[node.name]
@@ -108,7 +111,7 @@ enum ClusterStrip {
             }
         }
         let (text, role) = summary(cluster)
-        canvas.put([(names.fit(text, 0), role)], column: 0, row: canvas.size.rows - 1, end: canvas.size.columns)
+        canvas.put([(names.shortened(text), role)], column: 0, row: canvas.size.rows - 1, end: canvas.size.columns)
     }
 
     /// Whether the node answers this console, and how fast.
@@ -137,13 +140,13 @@ enum ClusterStrip {
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         guard !cluster.isOutOfContact else {
-            return FailoverView.put(
+            return FailoverView.putWrapped(
                 "No node answers this console. They may all be down, or the network to them.", .critical, &canvas)
         }
         let texts = evidenceTexts(cluster, state)
         var row = 0
         for (text, role) in texts where row < canvas.size.rows {
-            let paragraph = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
+            let paragraph = RowDescription(text: state.nodeNames.shortened(text), role: role)
             paragraph.draw(in: Rect(canvas.size).below(row), &canvas)
             row += paragraph.lines(width: canvas.size.columns, limit: canvas.size.rows).count
         }
@@ -176,22 +179,23 @@ enum ClusterStrip {
     private static func drawProbe(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
         guard !probe.nodes.isEmpty else {
             if let failure = probe.failure {
-                return FailoverView.put("The probe did not start: \(failure)", .critical, &canvas)
+                return FailoverView.putWrapped("The probe did not start: \(failure)", .critical, &canvas)
             }
             let text = probe.hasEnded ? "Stopped before it started." : "Declaring its queues …"
-            return FailoverView.put(text, .dim, &canvas)
+            return FailoverView.putWrapped(text, .dim, &canvas)
         }
         let size = canvas.size
         let names = state.nodeNames
-        let labelWidth = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
+        let labelWidth = min(22, probe.nodes.widest { names.shortened($0.name) }) + 1
         let cellCount = max(1, size.columns - labelWidth - 10)
         // Each cell covers one second, or 2 or 5 seconds if that is needed to keep the latest outage in view.
         let lastOutageStart = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
-        let cellMilliseconds =
-            [1_000.0, 2_000, 5_000].first { probe.end - lastOutageStart < $0 * Double(cellCount - 2) } ?? 1_000
+        let timeSinceOutage = probe.end - lastOutageStart
+        let cellMilliseconds = [1_000.0, 2_000, 5_000].first { timeSinceOutage < $0 * Double(cellCount - 2) } ?? 1_000
         // The time at which a cell begins, in milliseconds. The last cell contains the probe's latest time.
         func cellStart(_ index: Int) -> Double {
-            ((probe.end / cellMilliseconds).rounded(.up) - Double(cellCount - index)) * cellMilliseconds
+            let cellsUntilEnd = (probe.end / cellMilliseconds).rounded(.up)
+            return (cellsUntilEnd - Double(cellCount - index)) * cellMilliseconds
         }
         // Write the clock time above every 20th cell. The time is 8 columns wide.
         for index in stride(from: 0, to: cellCount - 8, by: 20) {
@@ -201,7 +205,7 @@ enum ClusterStrip {
         }
         canvas.put("LONGEST", .header, endingAt: size.columns, row: 0)
         for (row, node) in zip(1..., probe.nodes) {
-            canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), labelWidth - 1), .text, column: 0, row: row)
+            canvas.put(TextWidth.cutMiddle(names.shortened(node.name), labelWidth - 1), .text, column: 0, row: row)
             for index in 0..<cellCount where cellStart(index + 1) > probe.start {
                 // The last outage that overlaps this cell.
                 let gap = node.outages.last {
@@ -228,15 +232,15 @@ enum ClusterStrip {
     }
 
     private static func drawProbeTotals(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let trouble =
-            probe.failure ?? probe.nodes.lazy.compactMap { node in node.trouble.map { "\(node.name): \($0)" } }.first
+        let nodeTroubles = probe.nodes.compactMap { node in node.trouble.map { "\(node.name): \($0)" } }
+        let trouble = probe.failure ?? nodeTroubles.first
         canvas.put(
             [
                 ("confirmed \(probe.confirmed.grouped)", .text),
                 ("lost \(probe.lost.grouped)", probe.lost > 0 ? .critical : .good),
                 ("overdue \(probe.awaited.grouped)", probe.awaited > 0 ? .warning : .dim),
                 ("delivered twice \(probe.duplicated.grouped)", probe.duplicated > 0 ? .warning : .text),
-                (state.nodeNames.fit(trouble ?? "", 0), .warning),
+                (state.nodeNames.shortened(trouble ?? ""), .warning),
             ], column: 0, row: canvas.size.rows - 1, end: canvas.size.columns)
     }
 }
@@ -250,6 +254,11 @@ extension ProbeReading.Line {
         guard let longest = lengths.max() else { return nil }
         return (longest, true)
     }
+}
+
+extension NodeNames {
+    /// The text with each node name in its short form.
+    func shortened(_ text: String) -> String { fit(text, 0) }
 }
 
 extension MonitorState {

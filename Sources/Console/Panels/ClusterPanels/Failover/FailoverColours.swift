@@ -59,8 +59,8 @@ extension FailoverTimeline.QueueLine {
         }
     }
 
-    /// The colour of the queue's leadership status: good if it has kept a leader, critical if it is known to have none
-    /// now and the gap is not a brief one, and otherwise a warning.
+    /// The colour of the queue's leadership status. It is good if the queue never lost its leader, and critical if the
+    /// queue has no leader now. It is a warning if the leader is unknown, was lost only just now, or is back.
     var leadershipRole: ThemeRole {
         let hasNoLeader = leader == nil && !isLeaderUnknown
         guard let leaderlessTime else {

@@ -5,7 +5,7 @@ import WarrenRecording
 import WarrenReports
 import WarrenTerminal
 
-/// The events, one line each, with the time since the incident.
+/// Draws the Failover panel's list of events. Each event has one line, with its time relative to the incident.
 enum FailoverEventsView {
     static func draw(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, _ canvas: inout Canvas
@@ -16,7 +16,7 @@ enum FailoverEventsView {
                 key: state.isSnapshot ? nil : state.keyName(of: .nextPane), isFocused: state.failover.part == .events)
             box.drawBorder(in: area, &canvas)
         }
-        let noteLines = aftermath(state, in: layout.events)
+        let noteLines = aftermathLines(state, in: layout.events)
         let list = layout.events.top(layout.events.rows - noteLines.count)
         if list.rows > 0 { canvas.draw(in: list) { drawList(timeline, state, &$0) } }
         for (row, line) in zip(list.endRow..., noteLines) {
@@ -27,16 +27,16 @@ enum FailoverEventsView {
 
     /// The wrapped lines of the note under the events, which compares the present with the time before the incident.
     /// They take at most half the rows of `area`, and end in "…" if the note is cut short.
-    static func aftermath(_ state: any PanelContext, in area: Rect) -> [String] {
+    static func aftermathLines(_ state: any PanelContext, in area: Rect) -> [String] {
         guard let text = state.monitor.aftermath.text, area.rows > 0, area.columns > 2 else { return [] }
         let limit = max(1, area.rows / 2)
-        let lines = TextWidth.wrap(state.nodeNames.fit(text, 0), area.columns - 2, limit: limit + 1)
+        let lines = TextWidth.wrap(state.nodeNames.shortened(text), area.columns - 2, limit: limit + 1)
         guard lines.count > limit else { return lines }
         return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", area.columns - 2)]
     }
 
-    /// Draws as many events as fit. The list scrolls only while it has the focus. Without the focus, a long list around
-    /// an incident shows its beginning and its end.
+    /// Draws as many events as fit. The list scrolls only while it has the focus. Without the focus, if an incident has
+    /// too many events, its first and last events are drawn.
     private static func drawList(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
         let height = canvas.size.rows
         let events = timeline.events
@@ -46,7 +46,7 @@ enum FailoverEventsView {
         }
         let hasFocus = state.failover.part == .events && !state.isSnapshot
         if !hasFocus, !timeline.isLive, events.count > height {
-            return drawEnds(timeline, 0..<height, state, &canvas)
+            return drawFirstAndLast(timeline, 0..<height, state, &canvas)
         }
         let selectedIndex = hasFocus ? state.failover.selectedIndex(in: events) : nil
         let top = hasFocus ? state.failover.firstVisibleIndex(of: events, height: height) : 0
@@ -64,8 +64,8 @@ enum FailoverEventsView {
         }
     }
 
-    /// Draws the first and the last events if there is no room for those in between.
-    private static func drawEnds(
+    /// Draws both ends of a list of events that is longer than `rows`.
+    private static func drawFirstAndLast(
         _ timeline: FailoverTimeline, _ rows: Range<Int>, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
         let events = timeline.events

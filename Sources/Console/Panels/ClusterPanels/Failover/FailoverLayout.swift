@@ -15,7 +15,7 @@ struct FailoverLayout: Hashable, Sendable {
     let header: Int
     /// The row of the time axis.
     let ruler: Int?
-    /// The rows of the nodes, one for each.
+    /// The rows of the timeline that show the nodes. Each node has one row, called its lane.
     let lanes: Range<Int>
     /// The row of the heading above the queues.
     let queueHead: Int?
@@ -42,7 +42,7 @@ struct FailoverLayout: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - size: The size of the area to fill.
-    ///   - covered: The number of further rows below that area which status lines have taken.
+    ///   - covered: The number of rows that status lines have taken from the panel. `size` does not include them.
     ///   - nodes: The number of nodes.
     ///   - queueCount: The number of queues to show.
     ///   - hasBars: Whether confirms are measured, so that spare rows can make the bar charts taller.
@@ -63,12 +63,13 @@ struct FailoverLayout: Hashable, Sendable {
         var safetyNoteRows = allot(isLarge ? 0 : 1)
         var queueRows = allot(min(3, queueCount))
         safetyNoteRows += allot(isLarge ? 0 : safetyNoteHeight - 1)
-        // The lower border of the timeline, and both borders of the events.
+        // Reserve rows for the lower border of the timeline, and for both borders of the events.
         _ = allot(isBoxed ? 3 : 0)
         var eventRows = allot(isBoxed ? 1 : 0)
         // Either every node gets a lane, or none does.
         let laneRows = rowsLeft >= nodes ? allot(nodes) : 0
         let rulerRows = laneRows > 0 ? allot(1) : 0
+        // The events and the queues now take turns to grow.
         eventRows += allot(2 - eventRows)
         let headRows = allot(1)
         queueRows += allot(min(queueCount, 5) - queueRows)

@@ -23,9 +23,10 @@ extension PanelContext {
         let nameAndState = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
         guard let since = node.since, node.state != .running else { return nameAndState }
         guard log.isPolled else { return "\(nameAndState) \(Figures.age(Duration(recorded: log.now - since)))" }
-        // The state changed between two polls. Its age counts as exact if they were close together.
+        // The state changed at some time between two polls. If they were far apart, the age is marked with ">".
         let maxUncertaintyMilliseconds = 3_000.0
-        let isExact = node.notBefore.map { since - $0 < maxUncertaintyMilliseconds } == true
+        let uncertainty = node.notBefore.map { previousPollAt in since - previousPollAt } ?? .infinity
+        let isExact = uncertainty < maxUncertaintyMilliseconds
         let age = Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since)))
         return "\(nameAndState) \(isExact ? "" : ">")\(age)"
     }
@@ -72,10 +73,10 @@ extension PanelContext {
         }
     }
 
-    /// The effects to run when a fault is sent: remember its nodes, and open the Failover panel. A repair has none.
+    /// Opens the Failover panel when the user injects a fault, and remembers the fault's nodes. Does nothing for a
+    /// repair.
     ///
-    /// The panel opens by itself only in response to the user's own fault. Otherwise it would receive keys that were
-    /// typed for another panel.
+    /// Other failures do not open the panel, because it would then receive keys that were typed for another panel.
     func showFailover(before fault: Fault) -> [PanelEffect] {
         guard !fault.isRepair else { return [] }
         return [FailoverPanel.change { $0.faultedNodes.formUnion(fault.nodes) }]
@@ -128,8 +129,8 @@ extension FailoverPanel {
         }
         // An earlier time than the announced one means that the recording and its clock have restarted.
         if newestIncidentAt < lastAnnouncedAt { announcedIncidentAt = newestIncidentAt }
-        // The consequences of a node's incident arrive in later answers: update the status message while it is on the
-        // screen.
+        // Later polls may reveal which queues the incident affected, so keep updating the status message while it is on
+        // the screen.
         let isStatusShown = incidentStatus != nil && state.status == incidentStatus
         guard let newestIncident, !state.showsPast else { return [] }
         let isNewIncident = newestIncident.at > lastAnnouncedAt
@@ -151,11 +152,11 @@ extension FailoverPanel {
         case .up, .down, .pageUp, .pageDown, .first, .last: move(action, state)
         case .nextPane, .previousPane: part = part == .queues ? .events : .queues
         case .back where part == .events && !state.hasWaitingBulk && !state.showsPast:
-            // Stopping a bulk change and leaving the past use the same key, and take precedence.
+            // The back key also stops a bulk change and returns from viewing past data. Those uses take precedence.
             part = .queues
         case .open where part == .events: return openEvent(state)
         case .past, .future, .pause:
-            // While the whole console is paused or shows the past, these keys keep their usual meaning.
+            // While the whole console is paused or shows past data, these keys control the console, not this timeline.
             if state.showsPast || state.monitor.isPaused { return nil }
             return [.note(pauseOrScrollTimeline(action, state))]
         default: return nil
@@ -169,7 +170,7 @@ extension FailoverPanel {
         let rows = FailoverView.shownRows(rows(state.monitor), state)
         let bodySize = FailoverView.body(state, state.panelSize).size
         let eventsArea = FailoverView.layout(state, bodySize, timeline, queueCount: rows.count).events
-        let height = eventsArea.rows - FailoverEventsView.aftermath(state, in: eventsArea).count
+        let height = eventsArea.rows - FailoverEventsView.aftermathLines(state, in: eventsArea).count
         // The page keys always scroll the events, because there are too few queues to page through.
         if action == .pageUp || action == .pageDown { part = .events }
         move(by: action.step?.lines(height: height) ?? 0, state.monitor, events: timeline.events, height: height)
@@ -184,12 +185,13 @@ extension FailoverPanel {
             let isFrozen = toggleFrozen(state.monitor)
             return isFrozen ? "Paused. \(keys)" : "Live again"
         }
-        let didMove = step(action == .past ? -1 : 1, state.monitor, width: FailoverView.cellCount(state.panelSize))
+        let direction = action == .past ? -1 : 1
+        let didMove = step(direction, state.monitor, width: FailoverView.cellCount(state.panelSize))
         if didMove { return keys }
         return action == .past ? "No older data" : "Already live"
     }
 
-    /// Opens the object of the selected event. For an incident it shows the timeline around it.
+    /// Opens the queue or node of the selected event. If the event began an incident, shows that incident instead.
     private mutating func openEvent(_ state: any PanelContext) -> [PanelEffect] {
         let events = state.failoverTimeline(state.panelSize).events
         guard !events.isEmpty else { return [] }

@@ -7,7 +7,6 @@ import WarrenQueuePanels
 import WarrenRecording
 import WarrenTerminal
 
-/// The failover timeline of the cluster.
 package struct FailoverPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Failover", key: "7", summary: "what happens when a node fails")
     package static let polls: Set<Resource> = [.overview, .nodes, .faults, .timeline, .leadership]
@@ -53,7 +52,7 @@ package struct FailoverPanel: BackgroundPanel {
         update(state.monitor, at: state.now, isUserIdle: isUserIdle)
     }
 
-    /// The part in which the arrow keys move.
+    /// The two lists of the panel. The arrow keys move the selection in the one that has the focus.
     package enum Part: Hashable, Sendable { case queues, events }
 
     /// How long the timeline of a failure stays on the screen after its last change, before live data returns.
@@ -67,15 +66,15 @@ package struct FailoverPanel: BackgroundPanel {
         var incident: Incident?
         /// How far the window was moved, in milliseconds; negative if earlier.
         var shift = 0.0
-        /// Whether the timeline froze by itself after showing a whole incident, and not at the user's request. Such a
-        /// timeline moves on to show a repair, and unfreezes on a new incident or after ``FailoverPanel/holdTime``.
+        /// True if the timeline froze by itself after an incident, and false if the user froze it. An automatic freeze
+        /// ends on a new incident, or after ``FailoverPanel/holdTime``.
         var isAutomatic: Bool
-        /// Whether the window may move on to the repair of the incident. False if the user has opened the incident
-        /// itself.
+        /// Whether the window may move forward to the time when the failure was repaired. False if the user has chosen
+        /// the incident from the list of events.
         var showsRepair = true
     }
 
-    /// A queue that is watched, or could be.
+    /// A row in the panel's list of queues. Only the watched queues are recorded in the timeline.
     package struct Row: Hashable, Sendable {
         package var id: QueueID
         package var type: String
@@ -84,15 +83,15 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// The nodes into which this console injected faults.
     var faultedNodes: Set<String> = []
-    /// Time of the newest incident that was announced, or that happened before the console started; nil before the
-    /// first answer.
+    /// The time of the newest incident that needs no further announcement in the status line; nil until the first data
+    /// about the cluster has arrived.
     var announcedIncidentAt: Double?
     /// The status message that announced the newest incident.
     package var incidentStatus: StatusMessage?
     package var part = Part.queues
     /// The selected queue: the lanes show its leader and followers.
     package private(set) var selection: QueueID?
-    /// The event that is selected; nil for the first.
+    /// Nil until the user moves the selection. The first event then counts as selected.
     private var selectedEvent: ClusterTimeline.Event?
     /// The index of the first visible event.
     private var eventsTop = 0
@@ -106,7 +105,7 @@ package struct FailoverPanel: BackgroundPanel {
     /// Whether the newest incident or repair has been shown for ``holdTime``.
     private var hasExpired = false
 
-    /// The recording that is drawn.
+    /// The recording that the timeline is drawn from: the frozen copy if there is one, or else the live one.
     package func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
     /// The incident to draw if the timeline is not frozen: the newest one. Nil if it was dismissed or has expired.
@@ -127,6 +126,7 @@ package struct FailoverPanel: BackgroundPanel {
     package func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = recording(monitor)
         let shownIncident = if let frozen { frozen.incident } else { incidentToShow(recording) }
+        // If no incident is passed and the timeline is not live, it shows the recording's newest incident.
         return FailoverTimeline(
             recording, width: width, incident: frozen?.incident, isLive: shownIncident == nil,
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
@@ -163,8 +163,9 @@ package struct FailoverPanel: BackgroundPanel {
         let recording = monitor.clusterLog
         if let selectedID = selection, !rows(monitor).contains(where: { $0.id == selectedID }) { selection = nil }
         frozen?.recording.catchUp(with: recording)
-        // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
-        if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
+        // If the clock has gone back, the cluster has restarted or is a different one, so discard the frozen timeline.
+        let frozenTime = frozen?.recording.now ?? 0
+        if recording.now < frozenTime { frozen = nil }
         guard let newestIncident = recording.incidents.last else { return }
         updateCountdown(after: newestIncident, in: recording, at: now, isUserIdle: isUserIdle)
         freezeAfterIncident(recording)
@@ -179,10 +180,11 @@ package struct FailoverPanel: BackgroundPanel {
         let isNewChange = countdown?.changeAt != lastChangeAt
         if isNewChange {
             hasExpired = false
-            // Unfreeze for a new incident, or for a repair so late that the frozen recording may end before it.
+            // Unfreeze for a new incident. Also unfreeze for a late repair, which the frozen recording may not cover.
             let isNewIncident = frozen?.incident?.at != newestIncident.at
             let isLateRepair = lastChangeAt - newestIncident.at > Incident.repairSpan
-            if frozen?.isAutomatic == true, isNewIncident || isLateRepair { frozen = nil }
+            let isOutdated = isNewIncident || isLateRepair
+            if frozen?.isAutomatic == true, isOutdated { frozen = nil }
         }
         // While a node is unavailable, the timeline keeps changing, so keep restarting the countdown to live data.
         let hasUnavailableNode = recording.isPolled && recording.nodes.contains(where: \.isAway)
@@ -298,7 +300,7 @@ package struct FailoverPanel: BackgroundPanel {
     /// The index of the selected event; 0 if none is selected or it is no longer listed.
     package func selectedIndex(in events: [FailoverTimeline.EventLine]) -> Int {
         guard let event = selectedEvent else { return 0 }
-        // A later answer may change the text of an event, so compare without it.
+        // A later poll may change an event's text, so compare only its time, kind and subject.
         return events.firstIndex {
             ($0.event.at, $0.event.kind) == (event.at, event.kind) && $0.subject == event.subject
         } ?? 0
@@ -332,6 +334,6 @@ package struct FailoverPanel: BackgroundPanel {
 }
 
 extension QueueInfo {
-    /// What the Failover panel calls its type.
+    /// The queue type as the Failover panel shows it; empty if it is unknown.
     var failoverType: String { shownType?.rawValue ?? "" }
 }

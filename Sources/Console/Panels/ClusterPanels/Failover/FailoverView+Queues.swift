@@ -28,7 +28,7 @@ extension FailoverView {
         if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
     }
 
-    /// Says what the queues' charts show: confirms, or only polled leaders if nothing measures the confirms.
+    /// The heading above the queues' charts. It says whether they show confirms, or only when each queue had a leader.
     private static func queueHeading(
         _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ state: any PanelContext
     ) -> String {
@@ -109,14 +109,15 @@ extension FailoverView {
     /// The name and type labels that fit in `width`. The type is shortened to one letter before the name is truncated,
     /// and truncated names stay distinct.
     private static func labels(of rows: [FailoverPanel.Row], width: Int) -> [(name: String, type: String)] {
-        zip(TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2)), rows).map { name, row in
+        let names = TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2))
+        return zip(names, rows).map { name, row in
             let hasRoom = width >= 18 && TextWidth.of(name) + 1 + TextWidth.of(row.type) <= width
             return (name, hasRoom ? row.type : row.type.prefix(1).uppercased())
         }
     }
 
-    /// The character that marks a cell without confirms. In ASCII it is "!", because the usual shade would look the
-    /// same as a low bar.
+    /// The character that marks a cell without confirms. An ASCII terminal gets "!", because "░" would be shown there
+    /// with the same character as a low bar.
     static func gapSign(_ glyphs: GlyphSet) -> Character { glyphs == .ascii ? "!" : "░" }
 
     /// Draws a queue's chart, whose lowest row is `line`. If confirms are measured, it has bars with the outage marked.
@@ -169,15 +170,14 @@ extension FailoverView {
         }
     }
 
-    /// The text and colour at the right of a queue's chart. In order of precedence it says that the queue's state is
-    /// unknown, that it is or was down, or that it is in a minority. Otherwise it gives the leadership if confirms are
-    /// not measured, the confirm rate if they are flowing in a live timeline, or the outage. A longer form is used if
-    /// it fits in `width`.
+    /// The status at the right of a queue's chart, such as "down 4.2s", "minority" or its confirm rate. Some texts have
+    /// a longer form, which is used if it fits in `width`.
     private static func status(
         of queue: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
     ) -> (String, ThemeRole) {
-        let isUnobserved = queue.isPartlyUnobserved && !timeline.isLive && !queue.wasDown && queue.leaderlessTime == nil
-        if queue.isLeaderUnknown || isUnobserved { return ("unknown", .warning) }
+        let wasSeenToFail = queue.wasDown || queue.leaderlessTime != nil
+        let mayHaveFailedUnseen = queue.isPartlyUnobserved && !timeline.isLive && !wasSeenToFail
+        if queue.isLeaderUnknown || mayHaveFailedUnseen { return ("unknown", .warning) }
         // A live timeline stops saying "down" as soon as the queue has a leader again.
         let showsDowntime = queue.leader == nil || !timeline.isLive
         if queue.wasDown, !queue.isInMinority, showsDowntime {
@@ -194,7 +194,8 @@ extension FailoverView {
         }
         let outage = FailoverWords.outage(queue)
         guard let outcome = takeover(of: queue.id, timeline) else { return (outage, queue.outageRole) }
-        let combinedText = outcome + (queue.outage.gap == nil ? ", " : " ") + outage
+        let hasDuration = queue.outage.gap != nil
+        let combinedText = outcome + (hasDuration ? " " : ", ") + outage
         return (TextWidth.of(combinedText) <= width ? combinedText : outage, queue.outageRole)
     }
 

@@ -23,14 +23,14 @@ extension FailoverView {
         let messagesTitle = countsMessages ? messageSource(state).title : "Messages"
         canvas.draw(TitledBox(messagesTitle), in: part(0, outageColumn)) { canvas in
             if countsMessages { return put(counts(timeline, state, namesSource: false), &canvas) }
-            put("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
+            putWrapped("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
         }
         canvas.draw(TitledBox("Outage"), in: part(outageColumn, safetyColumn)) { put(outages(timeline), &$0) }
         canvas.draw(TitledBox("Safety"), in: part(safetyColumn, area.columns)) { drawSafetyNote(state, &$0) }
     }
 
-    /// The box title and a short name for the source of the counted messages: the demo or the probe. Messages of
-    /// applications are never counted.
+    /// Says whose messages are checked for losses: the demo's or the probe's, never an application's. `title` is for
+    /// the box, and `owner` for labels such as "probe lost".
     private static func messageSource(_ state: any PanelContext) -> (title: String, owner: String) {
         state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
     }
@@ -69,6 +69,7 @@ extension FailoverView {
         let delayedQueues = otherQueues.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
         let isMeasured = !otherQueues.contains { $0.outage == .notMeasured }
         let noOutage = isMeasured ? "none" : "not measured"
+        // Without an incident there is no outage to report on.
         let emptyText = timeline.incident == nil ? Figures.notProvided : noOutage
         let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
         let downLabel = haveRecovered ? "was down" : "down"
@@ -90,7 +91,8 @@ extension FailoverView {
         }
     }
 
-    /// Draws the current role of each node in each queue.
+    /// Draws a table with a row for each queue and a column for each node. A cell says whether that node's replica is
+    /// the leader, a follower or offline.
     static func drawReplicas(
         _ rows: [FailoverPanel.Row], _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {

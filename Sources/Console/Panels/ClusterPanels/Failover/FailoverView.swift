@@ -13,7 +13,9 @@ import WarrenTerminal
 enum FailoverView {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         if let error = FailoverPanel.refusal(state), error.isRefusal {
-            return canvas.draw(TitledBox("Failover"), in: Rect(canvas.size)) { put(error.message, .critical, &$0) }
+            return canvas.draw(TitledBox("Failover"), in: Rect(canvas.size)) {
+                putWrapped(error.message, .critical, &$0)
+            }
         }
         let body = body(state, canvas.size)
         if body.row > 0 { canvas.draw(in: Rect(canvas.size).top(body.row)) { ClusterStrip.draw(state, &$0) } }
@@ -65,7 +67,7 @@ enum FailoverView {
     }
 
     /// Draws wrapped text from the top of a canvas. If the text does not fit, its last visible line ends in "…".
-    static func put(_ text: String, _ role: ThemeRole, _ canvas: inout Canvas) {
+    static func putWrapped(_ text: String, _ role: ThemeRole, _ canvas: inout Canvas) {
         let width = canvas.size.columns
         let rows = canvas.size.rows
         let lines = TextWidth.wrap(text, width, limit: rows + 1)
@@ -122,9 +124,11 @@ enum FailoverView {
             let gapWidth = 2 * (pieces.count - 1)
             return textWidth + gapWidth - width
         }
-        if excess() > 0, pieces.count == 4 { pieces.remove(at: 1) }
-        if excess() > 0, pieces.count == 3 { pieces.removeLast() }
-        if excess() > 0 { pieces[0].text = state.nodeNames.fit(pieces[0].text, 0) }
+        let hasCounts = pieces.count > 1
+        let confirmedIndex = 1
+        if hasCounts, excess() > 0 { pieces.remove(at: confirmedIndex) }
+        if hasCounts, excess() > 0 { pieces.removeLast() }
+        if excess() > 0 { pieces[0].text = state.nodeNames.shortened(pieces[0].text) }
         pieces[0].text = TextWidth.cutEnd(pieces[0].text, max(1, TextWidth.of(pieces[0].text) - excess()))
         var pen = isBoxed ? 2 : 0
         for (text, role) in pieces { pen += canvas.put(" \(text) ", role, column: pen, row: layout.header) }
@@ -138,10 +142,12 @@ enum FailoverView {
             let problem = state.problem ?? state.monitor.timeline.error?.message ?? earlierFailure(state)
             return (state.nodeNames.fit(problem ?? idleText(state), width), problem == nil ? .title : .critical)
         }
-        // These restarts were noticed only from the nodes' uptimes, so the outage is known only as an upper bound.
+        // A node may restart between two polls, which only its uptime reveals. The outage is then known only as an
+        // upper bound.
         let restarts = state.failover.recording(state.monitor).restarts(in: incident)
         if let lastRestart = restarts.last {
-            let nodes = restarts.count == 1 ? state.nodeNames.fit(lastRestart.node, 0) : restarts.count.counting("node")
+            let nodes =
+                restarts.count == 1 ? state.nodeNames.shortened(lastRestart.node) : restarts.count.counting("node")
             let outage = FailoverWords.length(least: 0, most: lastRestart.at - incident.earliest)
             let time = FailoverWords.clock(of: incident, timeline, on: state.clock)
             return ("\(nodes) restarted \(time), down for \(outage)", .title)
@@ -153,6 +159,7 @@ enum FailoverView {
     private static func incidentText(
         _ incident: Incident, _ timeline: FailoverTimeline, _ state: any PanelContext, width: Int
     ) -> String {
+        // If the incident is only the loss of a leader, the sentence names the queue instead of a node.
         let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
         let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
@@ -208,9 +215,8 @@ enum FailoverView {
         guard state.monitor.injectsFaults else {
             return "All nodes are up. If a queue loses its leader, this panel shows it."
         }
-        let keys = "press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node"
-        return state.refusal(of: .faultMenu).map { "No failure so far. Faults: \($0)" }
-            ?? "No failure so far: \(keys)."
+        if let refusal = state.refusal(of: .faultMenu) { return "No failure so far. Faults: \(refusal)" }
+        return "No failure so far: press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node."
     }
 
     /// Draws the safety note: whether a majority of the nodes is up, and which queues one more failure would stop.
@@ -230,7 +236,7 @@ enum FailoverView {
         let names = state.nodeNames
         let sentence = names.fit(safety.sentence, canvas.size.columns * canvas.size.rows)
         let fits = TextWidth.wrap(sentence, canvas.size.columns).count <= canvas.size.rows
-        put(fits ? sentence : names.fit(safety.shortSentence, 0), role, &canvas)
+        putWrapped(fits ? sentence : names.shortened(safety.shortSentence), role, &canvas)
     }
 
     // MARK: Time
@@ -266,6 +272,7 @@ enum FailoverView {
         let minStep = 10.0 * window.cell
         let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]
         let step = steps.first { $0 >= minStep } ?? minStep
+        // The origin is later than the incident only if the window has moved on to the repair.
         let showsRepair = window.origin > (timeline.incident?.at ?? .infinity)
         let originLabel = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
         var firstFreeColumn = 0

@@ -11,10 +11,10 @@ extension Action {
         description: "inject a fault: crash, power loss, pause, isolate, cut, slow",
         group: .change, isDangerous: true, needs: [.faults], footerRank: 1,
         run: { state in
-            [
-                FaultMenu(state.monitor, node: state.faultTarget).map { .dialog($0) }
-                    ?? .note("fault: no node is known yet")
-            ]
+            guard let menu = FaultMenu(state.monitor, node: state.faultTarget) else {
+                return [.note("fault: no node is known yet")]
+            }
+            return [.dialog(menu)]
         })
 
     package static let restartNode = Action(
@@ -84,7 +84,6 @@ extension NodeFault {
         }
     }
 
-    /// The capitalised verb for a fault in progress.
     fileprivate var inProgress: String {
         switch self {
         case .crash: "Crashing"
@@ -103,7 +102,6 @@ extension FaultState.Link {
 }
 
 extension LinkFault {
-    /// The capitalised verb for a fault in progress.
     fileprivate var inProgress: String {
         switch self {
         case .cut: "Cutting"

@@ -12,11 +12,11 @@ package struct FaultMenu: PanelDialog {
         /// The text of the menu line.
         package var words: String
         package var fault: Fault
-        /// Why it cannot be done now.
+        /// Why the fault cannot be injected now; nil if it can.
         package var reason: String?
     }
 
-    /// Polled as soon as the menu opens, because the timeline must show the time before the incident too.
+    /// The timeline is polled as soon as the menu opens, so that it also covers the seconds before the fault.
     package static let resources: Set<Resource> = [.timeline]
 
     package let nodes: [ClusterNode]
@@ -35,7 +35,6 @@ package struct FaultMenu: PanelDialog {
         selectFirstPossible()
     }
 
-    /// Moves the cursor to the first fault that is possible.
     private mutating func selectFirstPossible() { cursor = choices.firstIndex { $0.reason == nil } ?? 0 }
 
     package var node: ClusterNode { nodes[nodeIndex] }
@@ -80,7 +79,7 @@ package struct FaultMenu: PanelDialog {
         ]
     }
 
-    /// The keys 1 to 4 cut or heal the links to the other nodes, in their order.
+    /// One choice for each other node: cut the link to it, or heal that link if it is already cut.
     private var cutChoices: [Choice] {
         zip(Self.cutKeys, otherNodes).map { key, other in
             let link = faultyLinks.first { $0.between.contains(other) }
@@ -91,7 +90,7 @@ package struct FaultMenu: PanelDialog {
         }
     }
 
-    /// The keys 5 to 8 slow down or heal the links to the other nodes, in their order.
+    /// One choice for each other node: slow down the link to it, or heal that link if it is already slow.
     private var slowChoices: [Choice] {
         zip(Self.slowKeys, otherNodes).map { key, other in
             let link = faultyLinks.first { $0.between.contains(other) }
@@ -120,7 +119,7 @@ package struct FaultMenu: PanelDialog {
         canvas.putDialog(title, lines, badge: state.contextBadge)
     }
 
-    /// Closes the menu, chooses a fault, or moves the cursor or the node. Keys are accepted as soon as the menu opens,
+    /// Closes the menu, chooses a fault, moves the cursor or switches to another node. A stray key press does no harm,
     /// because a chosen fault must still be confirmed.
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }

@@ -13,13 +13,12 @@ extension Action {
         description: "watch or unwatch the selected queue; at most ten",
         group: .list, needsSelection: true, footerRank: 3,
         run: { state in
-            guard
-                let (queues, id) = both(
-                    state.failover.watchListTogglingTarget(state.monitor), state.failover.target(state.monitor))
+            guard let newWatchList = state.failover.watchListTogglingTarget(state.monitor),
+                let id = state.failover.target(state.monitor)
             else {
                 return [.note("watch: at most \(ClusterTimeline.watchedMax) queues; unwatch one first")]
             }
-            return [FailoverPanel.change { $0.select(id) }, .monitor(.watch(queues))]
+            return [FailoverPanel.change { $0.select(id) }, .monitor(.watch(newWatchList))]
         })
 
     package static let probe = Action(
@@ -45,8 +44,8 @@ extension Precondition {
 }
 
 extension Mutation {
-    /// Starts a probe, which declares queues and publishes to them with confirms, to measure for how long the broker
-    /// confirms nothing. `queue` gives their vhost and the start of their names.
+    /// Starts a probe, which measures outages by publishing to its own queues with confirms. Those queues are declared
+    /// in `queue.vhost`, and their names begin with `queue.name`.
     package static func startProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),

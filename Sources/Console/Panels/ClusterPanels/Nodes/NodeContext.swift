@@ -8,17 +8,18 @@ import WarrenReports
 package struct NodeContext: Hashable, Sendable {
     /// How many queues a node leads or replicates, counted among the loaded queues.
     package struct Roles: Hashable, Sendable {
-        /// Queues that it leads, or that live on it.
+        /// Queues that have this node as their leader or home node.
         package var leaders = 0
         /// Replicated queues that have a follower on this node.
         var followers = 0
-        /// Mirrors of mirrored queues that it holds, and those of them that are in sync.
+        /// Mirrored classic queues that have a mirror on this node.
         var mirrors = 0
+        /// How many of those mirrors are synchronised.
         var inSync = 0
     }
 
     private var nodes: [String: ClusterNode] = [:]
-    /// The sides of a partition; nil without one.
+    /// A description of which nodes are on each side of a network partition; nil if there is no partition.
     package private(set) var partition: String?
     /// Nil until the queues are loaded.
     private var queues: [QueueInfo]?

@@ -62,7 +62,7 @@ extension ObjectDetail {
     /// The minimum share of a node's memory that a category must use to be listed.
     private static let minMemoryShare = 0.02
 
-    /// RabbitMQ's categories in plain words. The rest is "other".
+    /// The label on the screen for each of RabbitMQ's memory categories. Any category not listed is shown as "other".
     private static let memoryCategories = [
         "connection_readers": "connections", "connection_writers": "connections", "connection_channels": "connections",
         "connection_other": "connections", "queue_procs": "classic queues", "queue_slave_procs": "classic queues",
@@ -98,9 +98,11 @@ extension ObjectDetail {
         }
     }
 
-    /// Regroups RabbitMQ's memory report into bytes by the label on the screen. `categories` is the main breakdown,
-    /// whose "binary" entry includes the message bodies. `binaries` says which kinds of process refer to those bytes,
-    /// and is used to split that entry by holder, largest first.
+    /// Sums up RabbitMQ's memory report, in bytes, under the labels that the screen shows.
+    ///
+    /// - Parameters:
+    ///   - categories: The main breakdown. Its "binary" entry includes the message bodies.
+    ///   - binaries: How many of the "binary" bytes each kind of process refers to. It is used to split that entry.
     private static func memoryParts(categories: [String: Int], binaries: [String: Int]) -> [String: Int] {
         var parts: [String: Int] = [:]
         var unattributedBytes = categories["binary"] ?? 0

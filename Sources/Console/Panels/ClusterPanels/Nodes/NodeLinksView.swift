@@ -8,8 +8,8 @@ import WarrenTerminal
 /// The links between the nodes as a matrix under the list of nodes. Each link is ok, down, cut or slow. The matrix is
 /// shown if the endpoint reports its links.
 enum NodeLinksView {
-    /// The maximum number of nodes for which the matrix is shown. More would not fit side by side, and the list of
-    /// nodes still shows their links in a column.
+    /// The matrix is not shown for more nodes than this, because their columns would not fit. The LINKS column of the
+    /// node list still shows faulty links.
     private static let maxNodes = 9
 
     /// The box of the matrix; nil if there is nothing to show, or the panel is too narrow.

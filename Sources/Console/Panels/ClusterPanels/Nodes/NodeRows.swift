@@ -7,7 +7,7 @@ package import WarrenPanelKit
 package import WarrenRecording
 import WarrenReports
 
-/// A node with what the console knows of it besides its own figures.
+/// A row of the Nodes panel: the node's own statistics, and what the console knows about it from other sources.
 package struct ListedNode: Sendable {
     package let info: NodeInfo
     package let context: NodeContext
@@ -24,7 +24,7 @@ package struct ListedNode: Sendable {
         return Double(used) / Double(total)
     }
 
-    fileprivate func queueCountText(_ count: Int?) -> String? { count.map { NodeRows.count($0, context) } }
+    fileprivate func queueCountText(_ count: Int?) -> String? { count.map { NodeRows.queueCountText($0, context) } }
 
     /// The node's mirrors as "in sync/total"; nil if all of them are in sync.
     fileprivate var mirrorsBehind: String? {
@@ -32,13 +32,11 @@ package struct ListedNode: Sendable {
     }
 }
 
-/// Nodes as rows of a list.
 package enum NodeRows {
     /// A condition of a node that needs attention. The raw value is its name on the screen.
     package enum Alarm: String, Sendable {
         case memory, disk, partition
 
-        /// The alarms that a node reports.
         package static func all(of node: NodeInfo) -> [Alarm] {
             var alarms: [Alarm] = []
             if node.memAlarm == true { alarms.append(.memory) }
@@ -87,8 +85,8 @@ package enum NodeRows {
         .bytes("MEM/LIMIT", 12, 2, "memory in use and the limit above which publishers are blocked", \.info.memUsed)
             .field("memory", "memory in use")
             .written { "\(Figures.bytes($0.info.memUsed))/\(Figures.bytes($0.info.memLimit))" },
-        .meter("USED", 12, 5, "memory in use, as a share of the limit") { share($0.info) }
-            .styled(.warning) { share($0.info) ?? 0 > highMemoryShare }.id("memory-used"),
+        .meter("USED", 12, 5, "memory in use, as a share of the limit") { memoryShare($0.info) }
+            .styled(.warning) { (memoryShare($0.info) ?? 0) > highMemoryShare }.id("memory-used"),
         .bytes("DISK", 6, 6, "free space on its data disk", \.info.diskFree).field("disk", "disk space free"),
         .count("UP", 5, 7, "time since it started", \.info.uptime)
             .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) }.id("uptime"),
@@ -122,11 +120,12 @@ package enum NodeRows {
     package static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
         let node = ListedNode(info: info, context: context)
         let stateRole = node.state?.role ?? .text
+        let isStateAbnormal = stateRole != .text
         let hasFaults = node.faultyLinks?.isEmpty == false
         let role: ThemeRole =
             if !alarms(info).isEmpty {
                 .critical
-            } else if stateRole != .text {
+            } else if isStateAbnormal {
                 stateRole
             } else if hasFaults {
                 .warning
@@ -137,11 +136,10 @@ package enum NodeRows {
     }
 
     /// A count of queues, with "+" if not all queues are loaded.
-    package static func count(_ count: Int, _ context: NodeContext) -> String {
+    package static func queueCountText(_ count: Int, _ context: NodeContext) -> String {
         Figures.count(count) + (context.countsAllQueues ? "" : "+")
     }
 
-    /// The names of a node's alarms.
     package static func alarms(_ node: NodeInfo) -> [String] { Alarm.all(of: node).map(\.rawValue) }
 
     /// A node's alarms as text. It is a hyphen if there are none, and `Figures.notProvided` if the broker reports no
@@ -153,13 +151,13 @@ package enum NodeRows {
     }
 
     /// The fraction of its memory limit that a node uses; nil if that is unknown.
-    package static func share(_ node: NodeInfo) -> Double? {
+    package static func memoryShare(_ node: NodeInfo) -> Double? {
         guard let (used, limit) = both(node.memUsed, node.memLimit), limit > 0 else { return nil }
         return Double(used) / Double(limit)
     }
 }
 
-/// What a node's row means, in plain words.
+/// Describes a node's condition in a sentence.
 package enum NodeWords {
     package static func text(_ node: NodeInfo, _ context: NodeContext) -> String {
         stateText(node, context) ?? healthText(node, context)
@@ -204,7 +202,7 @@ package enum NodeWords {
         if !node.partitions.isEmpty {
             return "cannot reach \(node.partitions.joined(separator: ", ")): the cluster is partitioned."
         }
-        if let share = NodeRows.share(node), share > NodeRows.highMemoryShare {
+        if let share = NodeRows.memoryShare(node), share > NodeRows.highMemoryShare {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }
         if context.state(of: node) == .draining {

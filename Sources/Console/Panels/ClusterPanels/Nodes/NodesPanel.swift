@@ -6,7 +6,6 @@ package import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// Every node.
 package struct NodesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Nodes", key: "6", summary: "every node")
     package static let polls: Set<Resource> = [.overview, .nodes, .faults, .leadership]

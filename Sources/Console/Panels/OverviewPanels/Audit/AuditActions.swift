@@ -50,8 +50,8 @@ extension Mutation {
 
     /// Makes the changes that an audit or upgrade rule asks for, in their order. `title` names `target` in the dialog.
     ///
-    /// The changes are checked before the confirmation and again before they are sent, so that they cannot undo a
-    /// policy change that was made in the meantime.
+    /// The changes were computed from an earlier reading of the broker. So that they cannot overwrite a newer policy,
+    /// they are checked against the broker before the confirmation, and again before they are sent.
     static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> Mutation {
         @Sendable func requireUpToDate(_ endpoint: any Inspecting) async throws(EndpointError) {
             for change in changes { try await change.checkCurrent(at: endpoint) }

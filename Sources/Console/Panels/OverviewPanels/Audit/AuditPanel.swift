@@ -151,9 +151,10 @@ extension AuditResults.Item {
     fileprivate var level: (rank: Int, word: String, role: ThemeRole) {
         switch content {
         case .finding(let finding):
-            (Severity.allCases.count { $0 > finding.severity }, finding.severity.rawValue, finding.severity.role)
-        case .remark: (3, "remark", .dim)
-        case .safe: (4, "none", .good)
+            let moreSevereCount = Severity.allCases.count { $0 > finding.severity }
+            return (moreSevereCount, finding.severity.rawValue, finding.severity.role)
+        case .remark: return (3, "remark", .dim)
+        case .safe: return (4, "none", .good)
         }
     }
 

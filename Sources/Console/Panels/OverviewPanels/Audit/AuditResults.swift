@@ -31,8 +31,8 @@ struct AuditResults: Sendable {
         }
     }
 
-    /// The maximum number of rows for the findings of one rule, and for safe queues. It keeps the list small, because
-    /// the rows are rebuilt every second.
+    /// The panel lists at most this many findings of each rule, and this many safe queues. The list must stay small
+    /// because its rows are rebuilt every second.
     static let maxOfAKind = 200
 
     /// The overview runs an audit automatically only if the broker has at most this many queues.
@@ -85,11 +85,13 @@ struct AuditResults: Sendable {
 }
 
 extension AuditResults.Item: Encodable {
-    package func encode(to encoder: any Encoder) throws { try (finding?.json ?? .string(ref.name)).encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws {
+        let json = finding?.json ?? .string(ref.name)
+        try json.encode(to: encoder)
+    }
 }
 
 extension PanelContext {
-    /// The row of the audit that a reference names.
     func auditItem(_ ref: ObjectRef?) -> AuditResults.Item? {
         monitor[AuditResults.list].value?.page.items.first { $0.ref == ref }
     }

@@ -44,9 +44,11 @@ package struct DiagnosisPanel: ListPanel {
         guard action.needsSelection || remedies.contains(action) else { return nil }
         guard state.list.target != nil else { return noTarget }
         guard remedies.contains(action) else { return nil }
-        let isRemedy = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
-        let lacksClient = isRemedy && action == .closeConnection && state.clientsAtFault.isEmpty
-        return isRemedy && !lacksClient ? nil : "that action does not fix this problem"
+        let refusal = "that action does not fix this problem"
+        let fixesProblem = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
+        guard fixesProblem else { return refusal }
+        let hasNothingToClose = action == .closeConnection && state.clientsAtFault.isEmpty
+        return hasNothingToClose ? refusal : nil
     }
 
     /// Makes the open action show the "Why?" view of the selected row itself, and not the object that has the problem.
@@ -73,14 +75,14 @@ package struct DiagnosisPanel: ListPanel {
 /// A line of the list: a problem, or something that was not checked.
 private struct ListedProblem: Sendable, Encodable {
     let ref: ObjectRef
-    /// The row's position in the verdict's order, by which the severity column sorts.
+    /// The row's index in the result of ``all(_:)``. The SEVERITY column sorts by it.
     var position = 0
     let level, kind, name, vhost, age, words: String
     let role: ThemeRole
     /// Nil for a muted problem, and for something that was not checked.
     var severity: Problem.Severity?
 
-    /// The level as the screen names it.
+    /// The text of the SEVERITY column.
     var levelWord: String { severity?.word ?? level }
 
     private enum CodingKeys: CodingKey { case level, kind, name, vhost, words }
@@ -92,7 +94,8 @@ private struct ListedProblem: Sendable, Encodable {
             lines.flatMap { line in
                 line.problems.map { problem in
                     let isRootCause = problem.key == line.problem.key
-                    // A root cause is shown with the severity of its whole line, which takes its effects into account.
+                    // A root cause is shown with `line.severity`, which also takes the severity of its effects into
+                    // account.
                     let severity = isRootCause ? line.severity : problem.severity
                     return ListedProblem(
                         ref: problem.ref, level: isMuted ? "muted" : severity.rawValue, kind: problem.kind.rawValue,
@@ -163,27 +166,28 @@ extension PanelContext {
         ref.panel == .diagnosis ? problems.lines[ref] : nil
     }
 
-    /// The object that a row stands for. For a problem, this is the affected object, such as a queue. A row of any
-    /// other panel stands for itself.
+    /// For a row of the Diagnosis panel, returns the object that has the problem, such as a queue. Any other `ref` is
+    /// returned unchanged.
     package func object(at ref: ObjectRef) -> ObjectRef? {
         ref.panel == .diagnosis ? problem(at: ref)?.problem.target : ref
     }
 
     /// The selected or open problem. If the selected row is an object, such as a queue, its first problem.
     var selectedProblem: Verdict.Line? {
-        guard let ref = panel == .overview ? OverviewPanel.selection(self) : list.target else { return nil }
+        let selectedRef = panel == .overview ? OverviewPanel.selection(self) : list.target
+        guard let ref = selectedRef else { return nil }
         let firstProblemOfObject = problems[ref].first?.ref
         return problem(at: firstProblemOfObject ?? ref)
     }
 
-    /// The clients whose connections should be closed to fix the selected problem. Empty outside the two panels that
-    /// list problems, and if a channel is selected, because closing then applies to that channel's connection.
+    /// The clients whose connections should be closed to fix the selected problem.
     var clientsAtFault: [Client] {
-        guard panel == .overview || panel == .diagnosis, targetObject?.panel != .channels,
-            let cause = selectedProblem?.problem.cause,
-            cause.remedies.contains(where: { $0.action == .closeConnection })
-        else { return [] }
-        return cause.clients.uniqued(on: \.connection)
+        guard panel == .overview || panel == .diagnosis else { return [] }
+        // For a selected channel, the close action applies to that channel's own connection instead.
+        let isChannelSelected = targetObject?.panel == .channels
+        guard !isChannelSelected, let cause = selectedProblem?.problem.cause else { return [] }
+        let isFixedByClosing = cause.remedies.contains { $0.action == .closeConnection }
+        return isFixedByClosing ? cause.clients.uniqued(on: \.connection) : []
     }
 
     /// The name of a problem's subject. It is prefixed with the vhost if an object of the same name in another vhost

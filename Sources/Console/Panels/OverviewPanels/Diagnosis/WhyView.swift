@@ -82,7 +82,7 @@ struct WhyView {
         detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
     }
 
-    /// Adds a remedy. Its key is shown in front of it if the action is available.
+    /// Adds a remedy. It is preceded by the shortcut key of `action` if that is available, and otherwise by a bullet.
     private mutating func add(_ text: String, key action: Action?) {
         var key = "·"
         if let action, !state.isSnapshot, state.refusal(of: action) == nil { key = state.keyName(of: action) }
@@ -96,7 +96,8 @@ struct WhyView {
     /// The height of the chart, in rows. It is 0 if the text, which takes priority, leaves too little room.
     private var chartHeight: Int {
         let room = state.panelSize.rows - detail.lines.count - 2
-        return chart == nil || room < Self.chartRows.lowerBound ? 0 : min(room, Self.chartRows.upperBound)
+        guard chart != nil, room >= Self.chartRows.lowerBound else { return 0 }
+        return min(room, Self.chartRows.upperBound)
     }
 
     /// How many lines of the text are on the screen.
@@ -125,7 +126,7 @@ struct WhyView {
             // Stretch or thin out the values to the number of points that the plot requests.
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
-        // The axis assumes a span of one minute, so scale each age to the span that this chart really covers.
+        // `TimeAxis` asks for labels as if the chart were one minute long. Scale each age to the chart's real length.
         let axis = TimeAxis(span: .minute, marks: []) { age in
             let shareOfSpan = age / ChartSpan.minute.length
             return state.clock.time(state.monitor.wallClock + chart.end - (chart.end - chart.start) * shareOfSpan)

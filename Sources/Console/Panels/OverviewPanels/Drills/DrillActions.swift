@@ -90,13 +90,12 @@ extension Mutation {
         }
         guard case .success = result else { return [clearRunning] }
         guard !state.drills.isStopping else { return [clearRunning, .note("\(title): stopped")] }
-        let verdict =
-            state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
-            ?? .unfinished
-        let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(verdict.rawValue)"
+        let verdicts = state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict)
+        let worstVerdict = verdicts.max() ?? .unfinished
+        let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(worstVerdict.rawValue)"
         return [
             clearRunning,
-            .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text)),
+            .status(StatusMessage(outcome: worstVerdict >= .unfinished ? .failed : .accepted, text: text)),
         ]
     }
 }

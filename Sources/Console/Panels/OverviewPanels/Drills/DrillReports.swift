@@ -3,7 +3,6 @@ package import WarrenPanelKit
 
 /// The last report of each drill, and which drill is running.
 package struct DrillReports: Sendable {
-    /// A drill with its last report, if it has one.
     package struct Entry: Sendable, Encodable {
         let drill: Drill
         package var report: DrillReport?

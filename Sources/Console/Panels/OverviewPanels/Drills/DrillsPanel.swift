@@ -19,6 +19,7 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
         unlisted: { _ in nil },
         rows: { entries, _ in
             entries.map { entry in
+                // Only a verdict that is worse than "holds" colours the row.
                 let role = entry.report?.verdict.flatMap { $0 > .holds ? $0.role : nil }
                 return Row(.drill(entry.drill), entry, words: entry.drill.claim, role: role ?? .dim)
             }
@@ -67,7 +68,8 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
 
     /// While a drill runs, the preview shows the end of its report.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
-        let isRunning = if let report = state.drills[ref]?.report { report.verdict == nil } else { false }
+        let report = state.drills[ref]?.report
+        let isRunning = report != nil && report?.verdict == nil
         return Preview(detail: detail(ref, state), showsEnd: isRunning)
     }
 }

@@ -37,7 +37,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     package var history = EventHistory()
 
-    /// The events with their numbers, newest first. The count starts at the first event ever, including dropped ones.
+    /// The events, newest first. Their numbering includes the events that were dropped from the history.
     private var numbered: [Entry] {
         zip(history.dropped..., history.events).map(Entry.init).sorted {
             ($0.event.time, $0.number) > ($1.event.time, $1.number)
@@ -75,8 +75,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .open, let event = Self.event(state.list.target, state) else { return nil }
         let concernsFailover = event.kind == .node || event.kind == .leader
-        // Travel to the event's time or shortly after: an event is dated to when it began, which is a little before the
-        // console showed it.
+        // `.travel` shows the first state at or after this time. An earlier state would not show the event yet.
         return [.travel(to: event.time, in: concernsFailover ? .failover : .overview)]
     }
 

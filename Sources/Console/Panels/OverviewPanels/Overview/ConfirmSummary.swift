@@ -14,7 +14,6 @@ struct ConfirmSummary: Sendable {
     /// Publishes that are waiting for a confirm. Nil on LavinMQ, where this cannot be computed: it counts only confirm
     /// frames (acks and nacks alike), and one frame may cover many publishes.
     private(set) var waiting: Int?
-    /// The number of channels whose confirms are overdue.
     private(set) var overdueChannelCount = 0
     /// Publishes per second that get a nack.
     private(set) var refused = 0.0
@@ -46,7 +45,8 @@ extension ChannelInfo {
 }
 
 extension MonitorState {
-    /// The value of a list that only some panels poll; nil if it is much older than the broker's totals.
+    /// The sample's value; nil if it is much older than the broker's overview. That happens to a list that is polled
+    /// only while certain panels are open.
     func recent<Value>(_ sample: Sample<Value>) -> Value? {
         guard let (listSampledAt, totalsSampledAt) = both(sample.sampledAt, overview.sampledAt) else {
             return sample.value
@@ -55,7 +55,7 @@ extension MonitorState {
         return totalsSampledAt - listSampledAt <= maxAge ? sample.value : nil
     }
 
-    /// The alarm that blocks all publishers, if any. Their channels look healthy while it lasts.
+    /// The first memory or disk alarm of any node. Such an alarm blocks all publishers.
     var blockingAlarm: NodeRows.Alarm? {
         (nodes.value ?? []).flatMap(NodeRows.Alarm.all).first(where: \.blocksPublishers)
     }
@@ -70,6 +70,7 @@ extension MonitorState {
     /// counters of events that never happened.
     func rate(_ counter: (MessageStats) -> Measured?) -> Double? {
         guard let stats = overview.value?.messageStats, noRatesReason == nil else { return nil }
-        return counter(stats).map(\.rate) ?? (capabilities?.product == .rabbitMQ ? 0 : nil)
+        if let measured = counter(stats) { return measured.rate }
+        return capabilities?.product == .rabbitMQ ? 0 : nil
     }
 }

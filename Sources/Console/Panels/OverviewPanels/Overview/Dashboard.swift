@@ -34,12 +34,12 @@ struct Dashboard: Sendable {
         }
     }
     private(set) var queueTargets: [ObjectRef] = []
-    /// The names of the first queues. When a name must be truncated, it is compared with these to keep it distinct.
+    /// The names of the highest-ranked queues. A name is truncated so that it stays distinct from these.
     var queueNames: [String] { queues.prefix(Self.maxNeighbours).map(\.id.name) }
     /// The width of the longest name among the queues that are in use.
     private(set) var longestName = 0
-    /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch,
-    /// and last those that hold nothing.
+    /// The rows of the Unacked box. Stalled queues come first, then those nearest to their prefetch limit, and last
+    /// those without unacked deliveries.
     private(set) var unacked: [QueueRow] = []
     /// The exchanges that have traffic or bindings: those that reach no queue first, then the busiest.
     private(set) var routes: [Route] = []
@@ -81,9 +81,13 @@ struct Dashboard: Sendable {
         }
         unacked = Self.ordered(consumedQueues, name: \.id) { row in
             let meanUnacked = Self.mean(row.points) { $0.unacknowledged } ?? 0
-            let quartersOfPrefetch = row.prefetch.map { Int(min(max(0, meanUnacked) / Double($0), 1) * 4) } ?? 0
+            let shareOfPrefetch = row.prefetch.map { min(max(0, meanUnacked) / Double($0), 1) } ?? 0
+            let quartersOfPrefetch = Int(shareOfPrefetch * 4)
             let holdsAny = (row.queue.messagesUnacknowledged ?? 0) > 0
-            return [row.isStalled ? 1 : 0, holdsAny ? 1 : 0, quartersOfPrefetch, Self.magnitude(meanUnacked) / 2]
+            let stalledRank = row.isStalled ? 1 : 0
+            let holdingRank = holdsAny ? 1 : 0
+            let magnitudeInBase4 = Self.magnitude(meanUnacked) / 2
+            return [stalledRank, holdingRank, quartersOfPrefetch, magnitudeInBase4]
         }
     }
 
@@ -183,9 +187,11 @@ struct Dashboard: Sendable {
     ) -> [Item] {
         let names = items.map(name)
         let ranks = items.map(ranks)
-        return items.indices.sorted {
-            ranks[$0] == ranks[$1] ? names[$0] < names[$1] : ranks[$1].lexicographicallyPrecedes(ranks[$0])
-        }.map { items[$0] }
+        let sortedIndices = items.indices.sorted { first, second in
+            if ranks[first] == ranks[second] { return names[first] < names[second] }
+            return ranks[second].lexicographicallyPrecedes(ranks[first])
+        }
+        return sortedIndices.map { items[$0] }
     }
 
     /// The mean of a figure over the latest ``meanSamples`` points; nil if none of them has the figure.

@@ -38,7 +38,7 @@ package struct Slot {
     package let area: Rect
 }
 
-/// What one box of the overview shows. All places are relative to the inside of the box.
+/// The contents of one box of the overview. All positions are relative to the inside of the box.
 package protocol BoxView {
     /// The number of rows that the box needs to show everything.
     var wantedRows: Int { get }

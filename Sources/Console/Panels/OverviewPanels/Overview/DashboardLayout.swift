@@ -1,11 +1,11 @@
 import WarrenTerminal
 
-/// Where the boxes of the overview are.
+/// The positions of the overview's boxes.
 ///
 /// A full layout has four bands: the charts, the problems, queues beside exchanges, and the nodes. The lists get the
 /// rows that they need. Spare rows make the charts taller, and then add boxes. A small panel stacks the boxes that fit.
 package struct DashboardLayout {
-    /// The smallest panel with a full layout.
+    /// A panel that is smaller than this stacks its boxes in one column.
     private static let minFullSize = Size(columns: 72, rows: 17)
     /// The rows that the top and bottom border of a box take.
     private static let borderRows = 2
@@ -16,7 +16,6 @@ package struct DashboardLayout {
     /// The minimum width, in columns, of the Unacked box, which must fit queue names and meters.
     private static let minUnackedWidth = 32
 
-    /// The boxes on the screen.
     private(set) var areas: [DashboardBox: Rect] = [:]
     /// The charts of the selected queue and of the selected exchange, if there is room.
     private(set) var queueCharts: Rect?
@@ -51,8 +50,8 @@ package struct DashboardLayout {
         let queuesHeight = Self.borderRows + wantedRows(.queues)
         let exchangesHeight = Self.borderRows + wantedRows(.exchanges)
         var topHeight = max(minTopHeight, min(height / 3, remainingHeight - max(queuesHeight, exchangesHeight)))
-        // If the rows under the queue list are too few for a queue's charts, shrink the top band until those charts
-        // fit, so that no rows stay blank.
+        // Spare rows under the queue list show the charts of the selected queue. If there are some, but too few for
+        // those charts, take the missing rows from the top band.
         let hasRowsUnderQueues = remainingHeight - topHeight > queuesHeight
         let topHeightWithQueueCharts = remainingHeight - queuesHeight - Self.minExtraBoxHeight
         if hasRowsUnderQueues, topHeightWithQueueCharts >= minTopHeight {
@@ -86,12 +85,13 @@ package struct DashboardLayout {
         // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
         let split = min(width - Self.minExchangesWidth, max(width * 64 / 100, queuesWidth))
         var leftArea = Rect(column: 0, row: band.row, columns: split, rows: band.rows)
-        // An empty list, which wants only one row, has nothing to chart. Its box takes the whole height of the band.
-        areas[.queues] = Self.cutTop(wantedRows(.queues) > 1 ? queuesHeight : band.rows, from: &leftArea)
+        // An empty list wants only one row. It has nothing to chart, so its box takes the whole height of the band.
+        func hasItems(_ box: DashboardBox) -> Bool { wantedRows(box) > 1 }
+        areas[.queues] = Self.cutTop(hasItems(.queues) ? queuesHeight : band.rows, from: &leftArea)
         queueCharts = leftArea.rows > 0 ? leftArea : nil
         var rightArea = Rect(column: split, row: band.row, columns: width - split, rows: band.rows)
-        areas[.exchanges] = Self.cutTop(wantedRows(.exchanges) > 1 ? exchangesHeight : band.rows, from: &rightArea)
-        if rightArea.rows > 0, wantedRows(.clients) > 1 {
+        areas[.exchanges] = Self.cutTop(hasItems(.exchanges) ? exchangesHeight : band.rows, from: &rightArea)
+        if rightArea.rows > 0, hasItems(.clients) {
             areas[.clients] = Self.cutTop(Self.borderRows + wantedRows(.clients), from: &rightArea)
         }
         exchangeCharts = rightArea.rows > 0 ? rightArea : nil

@@ -46,11 +46,13 @@ package struct OverviewPanel: BackgroundPanel {
 
     package init() {}
 
-    /// Returns a placeholder row for the queue that was just declared, until that queue appears in `rows`.
+    /// Returns a row without statistics for the queue that the user has just declared. Once that queue is in `rows`, or
+    /// after ``maxListingTime``, it forgets the queue and returns no rows.
     private mutating func placeholderRows(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
-        guard let (id, declaredAt) = declaredQueue, !rows.contains(where: { $0.id == id }),
-            (state.monitor.queues.sampledAt ?? declaredAt) - declaredAt < Self.maxListingTime
-        else {
+        guard let (id, declaredAt) = declaredQueue else { return [] }
+        let isListed = rows.contains { $0.id == id }
+        let lastListedAt = state.monitor.queues.sampledAt ?? declaredAt
+        guard !isListed, lastListedAt - declaredAt < Self.maxListingTime else {
             declaredQueue = nil
             return []
         }
@@ -116,7 +118,7 @@ package struct OverviewPanel: BackgroundPanel {
         return target?.panel == .channels ? ChannelsPanel.clients(of: target, state.monitor) : state.clientsAtFault
     }
 
-    /// The queues that are requested one by one if the broker has too many to list in full.
+    /// The queues whose statistics are requested individually if the broker has too many queues to list them all.
     package static func queuesToRead(_ state: any PanelContext) -> [QueueID] {
         let overview = state[Self.self]
         let visibleIDs = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
@@ -169,8 +171,9 @@ package struct OverviewPanel: BackgroundPanel {
         guard let kinds = rowActions.first(where: { $0.action == action })?.kinds else { return nil }
         guard let ref = target(state), kinds.contains(ref.panel) else {
             if action == .closeConnection { return "no client is selected, and no client is causing a problem" }
-            let box = kinds[0] == .nodes ? "Nodes" : "Queues"
-            return "no \(kinds[0].noun ?? "row") is selected; \(state.keyName(of: .nextBox)) moves to the \(box) box"
+            let mainKind = kinds[0]
+            let box = mainKind == .nodes ? "Nodes" : "Queues"
+            return "no \(mainKind.noun ?? "row") is selected; \(state.keyName(of: .nextBox)) moves to the \(box) box"
         }
         return nil
     }
@@ -188,7 +191,10 @@ package struct OverviewPanel: BackgroundPanel {
             return [.selectionMoved]
         }
         // A box shows too few rows for a filter to be useful, so open the full panel and filter there.
-        if action == .filter { return [.enter(box == .attention ? .queues : box.panel, at: nil), .perform(.filter)] }
+        if action == .filter {
+            let panelToFilter: PanelID = box == .attention ? .queues : box.panel
+            return [.enter(panelToFilter, at: nil), .perform(.filter)]
+        }
         // Remember the row, so that it stays selected during the action even if the rows are reordered.
         if action.needsSelection { select(ref, in: box) }
         guard action == .open else { return nil }
@@ -200,7 +206,7 @@ package struct OverviewPanel: BackgroundPanel {
     }
 
     /// Moves the focus to the next box (1) or the previous one (-1), wrapping around. The Clients box is skipped if the
-    /// screen has no room for it. A small screen brings any other box into view.
+    /// screen has no room for it. No other box is skipped, because the layout always makes room for the focused one.
     fileprivate static func moveFocus(by step: Int, _ state: any PanelContext) -> [PanelEffect] {
         let currentBox = focus(state)
         let hasClients = layout(state, focus: currentBox).areas[.clients] != nil
@@ -281,8 +287,8 @@ package struct OverviewPanel: BackgroundPanel {
         let selectionStyle = canvas.style(.selection)
         canvas.draw { frame in
             for column in line.column..<line.endColumn {
-                // Sparklines are drawn in braille. They are not reversed, because the empty dots would then look
-                // filled.
+                // Sparklines are drawn in braille characters. They do not get reverse video, which would make their
+                // empty dots look filled.
                 let isChart = ("\u{2801}"..."\u{28FF}").contains(frame[column, line.row].text)
                 frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
                     $0 = $0.on(selectionStyle.background).adding(
@@ -310,8 +316,8 @@ extension Action {
 
 extension PanelContext {
 
-    /// All loaded queues, including those that the Queues panel's filter hides. A queue that has consumers but no
-    /// details of them gets those details from the broker's list of consumers.
+    /// All loaded queues, including those that the Queues panel's filter hides. Missing consumer details are filled in
+    /// from the broker's list of consumers.
     fileprivate var loadedQueues: [QueueRow] {
         let wiring = monitor.wiring.value
         let context = QueueContext(self)

@@ -17,7 +17,7 @@ struct QueueRanking: Sendable {
     private static let replyTimeFactor = 100
 
     private var fullest: [QueueID] = []
-    /// When the counts were sampled from which ``fullest`` was taken.
+    /// The time of the poll that ``fullest`` is based on.
     private var countedAt: Duration?
     private var busiest: [QueueID] = []
     private var vhost: String?
@@ -28,7 +28,7 @@ struct QueueRanking: Sendable {
     /// When the broker last ranked by rate; nil if it has not.
     private(set) var rankedAt: Duration?
 
-    /// The queues to read besides those on the screen.
+    /// The queues whose statistics should be requested even if they are not on the screen.
     var candidates: [QueueID] { busiest + fullest }
 
     /// Updates the ranking by message counts, and returns a request to rank by rate if one is due.
@@ -37,8 +37,7 @@ struct QueueRanking: Sendable {
             self = QueueRanking()
             vhost = monitor.wantedQueues.vhost
         }
-        // The monitor has no `counted` if the broker has few enough queues to list them, and then nothing needs
-        // ranking.
+        // `counted` is nil if the broker has few enough queues to list them all. No ranking is needed then.
         guard let counted = monitor.counted else { return [] }
         if countedAt != monitor.queues.sampledAt {
             countedAt = monitor.queues.sampledAt

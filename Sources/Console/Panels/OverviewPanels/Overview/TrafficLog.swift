@@ -8,7 +8,8 @@ package struct TrafficLog: Sendable {
 
     private(set) var points: [OverviewPoint] = []
 
-    /// Adds the new samples. Older samples from the broker's own history arrive later, and are inserted at the front.
+    /// Appends the new samples. The broker may also report samples from before the console started, which are inserted
+    /// at the front.
     package mutating func record(_ monitor: MonitorState) {
         let history = monitor.history.overview
 

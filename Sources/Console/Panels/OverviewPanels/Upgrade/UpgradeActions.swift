@@ -19,7 +19,8 @@ extension Action {
         group: .view,
         needs: [
             Precondition {
-                $0.monitor[UpgradePanel.list].value?.count ?? 0 > 1 ? nil : "there is no other release to upgrade to"
+                let releaseCount = $0.monitor[UpgradePanel.list].value?.count ?? 0
+                return releaseCount > 1 ? nil : "there is no other release to upgrade to"
             }
         ],
         footerRank: 3, run: { _ in [UpgradePanel.change { $0.targetSwitchCount += 1 }, .reset(.upgrade)] })
@@ -70,6 +71,7 @@ extension Mutation {
             } else {
                 .clearPolicy(strippedPolicy.id)
             }
+        // The policy already exists, so there is no new row to select afterwards.
         mutation.creates = nil
         mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
             var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {

@@ -42,7 +42,8 @@ package struct UpgradePanel: ListPanel {
 
     package init() {}
 
-    /// Returns the checklist for the selected target release. `all` is never empty.
+    /// Picks the checklist of the selected target release from `all`, which has one for each release and is never
+    /// empty.
     fileprivate func chosen(of all: [UpgradeResults]) -> UpgradeResults { all[targetSwitchCount % all.count] }
 
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
@@ -62,6 +63,7 @@ package struct UpgradePanel: ListPanel {
         let explanation = item.rule.explanation
         detail.add(paragraph: "\(item.rule.impact.rawValue.capitalizedFirst). \(explanation.effect)", row.role)
         detail.lines.append(.row(item.words, .text, item.object.map { .init(opens: $0) }))
+        // For a connection, the line above already names the client.
         if item.kind != .connection {
             detail.lines += item.clients.map {
                 .row("consumed by \($0.words)", .text, .init(opens: .connection($0.connection)))
@@ -207,7 +209,7 @@ struct UpgradeRow: Sendable, Encodable {
         }
     }
 
-    /// Encodes an item as JSON, with a placeholder for the broker's address, and a remark as its text.
+    /// Encodes a remark as its text, and an item as a JSON object in which "ADDRESS" stands for the broker's address.
     func encode(to encoder: any Encoder) throws {
         try (item?.json(at: "ADDRESS") ?? .string(words)).encode(to: encoder)
     }

@@ -6,7 +6,7 @@ package import WarrenPanelKit
 import WarrenTerminal
 
 extension Action {
-    /// Binds to the selected exchange or, in the Queues panel, binds the selected queue.
+    /// Opens the form for a new binding. A selected queue becomes its destination, and a selected exchange its source.
     package static let bind = Action(
         name: "bind", defaultKeys: ["b"], label: "bind",
         description: "bind a queue or an exchange to an exchange",
@@ -38,12 +38,11 @@ extension Precondition {
 }
 
 extension PanelContext {
-    /// The binding that is selected in an open exchange.
+    /// The binding that is selected in an exchange's detail view.
     var targetBinding: BindingInfo? { list.opened == nil ? nil : list.detail.link?.binding }
 }
 
 extension Mutation {
-    /// Adds a binding.
     package static func bind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
@@ -55,7 +54,6 @@ extension Mutation {
             }, evidence: .binding(binding))
     }
 
-    /// Removes a binding.
     static func unbind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
@@ -119,7 +117,7 @@ extension Form {
         }
     }
 
-    /// Binds a given queue to an exchange.
+    /// The form that asks which exchange to bind `queue` to.
     package static func bind(to queue: QueueID, at now: Duration) -> Form {
         Form(
             "Bind \(queue.name)", verb: "Bind",

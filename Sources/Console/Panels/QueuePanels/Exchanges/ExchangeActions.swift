@@ -12,7 +12,10 @@ extension Action {
         name: "tree", defaultKeys: ["Z", .function(5)], label: "tree",
         description: "show exchanges, bindings and queues as a tree",
         group: .view, footerRank: 3,
-        run: { [.open(.tree(from: $0.list.opened == nil ? nil : $0.targetExchange))] })
+        run: { state in
+            let openExchange = state.list.opened == nil ? nil : state.targetExchange
+            return [.open(.tree(from: openExchange))]
+        })
 
     static let declareExchange = Action(
         name: "declare-exchange", defaultKeys: ["c"], label: "declare",
@@ -40,7 +43,8 @@ extension Action {
         run: { state in
             let queue = state.targetQueue
             let bodies = state[ExchangesPanel.self].publishedBodies
-            return state.act(on: queue.map { ObjectID(vhost: $0.vhost, name: "") } ?? state.targetExchange) {
+            let defaultExchange = queue.map { ObjectID(vhost: $0.vhost, name: "") }
+            return state.act(on: defaultExchange ?? state.targetExchange) {
                 [.form(.publish(to: $0, key: queue?.name ?? "", after: bodies, at: state.now))]
             }
         })
@@ -84,7 +88,6 @@ extension Mutation {
             }, evidence: .exchange(id, exists: true), creates: .exchange(id))
     }
 
-    /// Deletes an exchange with its bindings.
     static func deleteExchange(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
@@ -131,8 +134,8 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    /// Describes the deletion of an exchange, with a warning if it has publishers. `exchange` is nil if it was not
-    /// among those listed, and `age` says how old the data is.
+    /// Describes the deletion of an exchange, with a warning if it has publishers. `exchange` is nil if its statistics
+    /// could not be found.
     package static func deleting(exchange: ExchangeInfo?, effects: SideEffects) -> BlastRadius {
         BlastRadius(effects: effects) { age in
             var sentences = [

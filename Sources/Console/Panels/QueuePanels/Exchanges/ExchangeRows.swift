@@ -3,7 +3,6 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
 
-/// Exchanges as rows of a list.
 enum ExchangeRows {
     static let columns: [Column<ExchangeInfo>] = [
         .field("name", "the exchange's full name", text: \.name).searched,

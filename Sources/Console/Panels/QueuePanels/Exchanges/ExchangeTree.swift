@@ -19,9 +19,8 @@ struct ExchangeTree {
     /// Whether there were more than ``lineLimit`` lines.
     private(set) var isCut = false
 
-    /// Creates the tree under `root`. If `root` is nil, creates a tree for every exchange that is not itself a
-    /// destination, and then lists the exchanges without bindings. If exchanges are bound to each other in a cycle, one
-    /// of them becomes a root too.
+    /// Creates the tree under `root`. If `root` is nil, creates enough trees to show every binding, and then lists the
+    /// exchanges without bindings.
     init(_ exchanges: [ExchangeInfo], _ allBindings: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
         types = Dictionary(exchanges.map { ($0.id, $0.type ?? "") }, uniquingKeysWith: { first, _ in first })
         let explicitBindings = allBindings.filter { !$0.source.isEmpty }

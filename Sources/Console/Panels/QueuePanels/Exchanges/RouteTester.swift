@@ -39,7 +39,7 @@ extension VhostTopology {
     }
 }
 
-/// Shows where a message would go from an exchange, while its routing key and its headers are typed.
+/// A dialog that shows where an exchange would route a message. It updates as the user types the key and headers.
 struct RouteTester: PanelDialog {
     private static let maxLines = 500
     /// Branches are not followed beyond this indentation, which is 32 levels of three columns.
@@ -59,7 +59,8 @@ struct RouteTester: PanelDialog {
         switch pressed {
         case .escape, .control("c"): return [.dialog(nil), ExchangesPanel.change { $0.topology = nil }]
         case .tab, .backTab, .up, .down: tester.isInHeaders.toggle()
-        default: _ = isInHeaders ? tester.headers.handle(pressed) : tester.key.handle(pressed)
+        default:
+            if isInHeaders { _ = tester.headers.handle(pressed) } else { _ = tester.key.handle(pressed) }
         }
         return [.dialog(tester)]
     }
@@ -138,8 +139,8 @@ struct RouteTester: PanelDialog {
         return isTaken ? ("✓", .good) : (" ", .dim)
     }
 
-    /// Appends a line for each binding of the exchange `name`, and one for its alternate exchange. The branches that
-    /// the message takes, which are those in `steps`, come first and are followed into further exchanges.
+    /// Appends a line for each binding of the exchange `name`, and one for its alternate exchange. `steps` holds the
+    /// branches that the message takes. These are listed first, and the exchanges that they lead to are expanded too.
     /// `visitedExchanges` ensures that each exchange is expanded only once.
     private func addBranches(
         of name: String, indent: String, _ topology: VhostTopology, _ route: Route, _ steps: Set<Route.Step>,
@@ -181,6 +182,6 @@ struct RouteTester: PanelDialog {
 }
 
 extension BindingInfo {
-    /// Its routing key and its arguments.
+    /// The binding's routing key and arguments as one line of text.
     var condition: String { [routingKey, Form.text(of: arguments)].filter { !$0.isEmpty }.joined(separator: " ") }
 }

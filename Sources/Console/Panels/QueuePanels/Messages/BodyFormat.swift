@@ -49,7 +49,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
     case text
     case hex
 
-    /// The formats that fit a body, the best first. The content type is ignored, because it is often missing or wrong.
+    /// The formats that suit a body, the best first. The content type is ignored, because it is often missing or wrong.
     static func fitting(_ body: ShownBody) -> [BodyFormat] {
         guard let text = body.text else { return [.hex, .text] }
         let isJSON = JSONLayout.lines(text, isCut: body.isCut) != nil
@@ -75,7 +75,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
         let bytes = Array(line.utf8)
         let value = bytes.dropFirst(valueStart(in: bytes))
         let commaLength = value.last == UInt8(ascii: ",") ? 1 : 0
-        // Strings are plain and brackets are dim. Keys and the other values borrow two colours from the charts.
+        // The theme has no colours for JSON, so keys use the chart colour `.publish`, and literals use `.confirm`.
         let role: ThemeRole =
             switch value.first {
             case UInt8(ascii: "\"")?: .text
@@ -93,14 +93,13 @@ enum BodyFormat: String, CaseIterable, Sendable {
         let quote = UInt8(ascii: "\"")
         let backslash = UInt8(ascii: "\\")
         let indentEnd = bytes.prefix { $0 == UInt8(ascii: " ") }.count
-        var closingQuote = indentEnd
-        if bytes.dropFirst(indentEnd).first == quote {
-            closingQuote += 1
-            while closingQuote < bytes.count, bytes[closingQuote] != quote {
-                closingQuote += bytes[closingQuote] == backslash ? 2 : 1
-            }
+        guard bytes.dropFirst(indentEnd).first == quote else { return indentEnd }
+        var closingQuote = indentEnd + 1
+        while closingQuote < bytes.count, bytes[closingQuote] != quote {
+            let isEscape = bytes[closingQuote] == backslash
+            closingQuote += isEscape ? 2 : 1
         }
-        let hasKey = closingQuote > indentEnd && bytes.dropFirst(closingQuote + 1).first == UInt8(ascii: ":")
+        let hasKey = bytes.dropFirst(closingQuote + 1).first == UInt8(ascii: ":")
         // After a key, skip its closing quote, the colon and the space.
         return hasKey ? closingQuote + 3 : indentEnd
     }

@@ -9,7 +9,7 @@ import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// Reading a queue, and what can be done with the chosen messages.
+/// The actions of the message browser, which reads a queue's messages and holds them unacked while they are shown.
 extension Action {
     /// Opens the selected queue of the Queues panel in the browser.
     package static let browse = Action(
@@ -91,10 +91,9 @@ extension Action {
             guard let text = ShownBody.text(entry.message.body[...], isCut: false) else {
                 return [.refuse("edit: the body is not text; save the message, and restore a changed file")]
             }
-            let draft =
-                feed.draft.flatMap { $0.number == entry.number ? $0 : nil } ?? (
-                    number: entry.number, body: entry.message.body
-                )
+            // If this message was edited before, continue from that edit.
+            let earlierDraft = feed.draft?.number == entry.number ? feed.draft : nil
+            let draft = earlierDraft ?? (number: entry.number, body: entry.message.body)
             return [
                 MessagesPanel.change { $0.feed?.draft = draft },
                 .edit(draft.body, isJSON: JSONLayout.lines(text, isCut: false) != nil),
@@ -137,14 +136,16 @@ extension MessageFeed {
     /// The selected message, or its whole group while the groups have the focus.
     fileprivate var selectedEntries: [MessageLog.Entry] {
         guard let selectedEntry = log.selected else { return [] }
-        let selectsGroup = groupsHaveFocus && openMessageTopLine == nil
+        let isMessageOpen = openMessageTopLine != nil
+        let selectsGroup = groupsHaveFocus && !isMessageOpen
         return selectsGroup ? log.rows.filter { $0.group == selectedEntry.group } : [selectedEntry]
     }
 
     /// The messages that an action applies to: the one shown in full, or else the marked ones, or else the selection.
     package var targetEntries: [MessageLog.Entry] {
-        log.marks.isEmpty || openMessageTopLine != nil
-            ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
+        let isMessageOpen = openMessageTopLine != nil
+        if isMessageOpen || log.marks.isEmpty { return selectedEntries }
+        return log.rows.filter { log.marks.contains($0.number) }
     }
 
     /// The ``targetEntries`` with their source and a summary for dialogs.
@@ -169,7 +170,7 @@ extension MessageFeed {
 extension PanelContext {
     /// Opens the form that asks how many messages to read. A queue that is not loaded is assumed to have consumers.
     func askToBrowse(_ id: QueueID) -> [PanelEffect] {
-        let queue = knownQueue.flatMap { $0.id == id ? $0 : nil } ?? monitor.queues.value?.items.first { $0.id == id }
+        let queue = knownQueue?.id == id ? knownQueue : monitor.queues.value?.items.first { $0.id == id }
         return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: newCopiesDirectory, newTicket, at: now))]
     }
 
@@ -189,12 +190,12 @@ extension Precondition {
         guard let feed = state.feed else { return nil }
         if feed.managementFallbackReason != nil { return "without AMQP the messages can only be viewed" }
         if feed.isHolding, feed.hold?.isReading != false { return "wait, the queue is still being read" }
-        return !feed.isQueue && feed.targetEntries.contains(where: \.message.isCut)
-            ? "a message body was truncated" : nil
+        let hasTruncatedBody = !feed.isQueue && feed.targetEntries.contains(where: \.message.isCut)
+        return hasTruncatedBody ? "a message body was truncated" : nil
     }
 
-    /// Requires that the browser still holds the messages unacked. A reading via the management API is left to
-    /// ``wholeMessages`` to refuse.
+    /// Requires that the browser still holds the messages unacked. Messages read via the management API pass this
+    /// check, because ``wholeMessages`` refuses them with a better reason.
     fileprivate static let heldMessages = Precondition { state in
         guard let feed = state.feed, !feed.isHolding, feed.managementFallbackReason == nil else { return nil }
         return feed.isQueue
@@ -282,8 +283,9 @@ extension Mutation {
             })
     }
 
-    /// Describes a send-back for its confirmation. Normally the messages are read first, and the user confirms again.
-    /// If requeueing could drop them, this is the only confirmation, so it carries all the warnings.
+    /// The text of the dialog that confirms sending dead letters back to their origin. Normally a second dialog follows
+    /// once the messages have been read. There is no second dialog if cancelling it would requeue and so lose messages;
+    /// this one then carries all the warnings.
     private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
@@ -316,9 +318,9 @@ extension Mutation {
                 .status(StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)"))
             ]
         }
-        // Show the result of the move, if there was one. Otherwise clear the status line in the Messages panel,
-        // which itself shows how the reading ended.
-        return effects + (moveResult != nil || state.panel == .messages ? [.status(moveResult)] : [])
+        if let moveResult { return effects + [.status(moveResult)] }
+        // The Messages panel itself shows how the reading ended, so its status line is cleared.
+        return state.panel == .messages ? effects + [.status(nil)] : effects
     }
 
     /// The `request` of a browse mutation. Two mutations with equal requests count as the same change.

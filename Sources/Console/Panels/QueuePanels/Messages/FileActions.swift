@@ -77,13 +77,13 @@ extension PanelContext {
         return [MessagesPanel.change { $0.feed = feed }, .show(.messages), .read(.search(feed.ticket, order))]
     }
 
-    /// The request to count again the messages that exist only in files, for the reminder. Empty if the console keeps
-    /// no files.
+    /// Updates the reminder of how many messages were taken out of their queues and exist only in files. Empty if the
+    /// console keeps no files.
     var recountTaken: [PanelEffect] { existingCopiesDirectory.map { [.request(CountTaken(folder: $0))] } ?? [] }
 }
 
 extension MessagesPanel {
-    /// The reminder that some messages exist only in a file. It stays on the screen until they are all restored.
+    /// Reminds the user of messages that were moved from a queue to a file. Nil once they are all restored.
     package static func reminder(_ state: any PanelContext) -> String? {
         guard let files = state[Self.self].onlyInFiles, let firstFile = files.first else { return nil }
         let count = files.map(\.count).saturatedSum
@@ -241,7 +241,8 @@ extension Mutation {
             let result = try await perform(context)
             guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
             do throws(MessageFileError) {
-                // If the messages existed only in this file, update the marker that lists its restored lines.
+                // `takenFile` is nil unless this file is the only copy of its messages. If it is, record which of
+                // them are back on the broker.
                 var takenFile = TakenFile(path: path)
                 takenFile?.restored.formUnion(IndexSet(tally.copiedOffsets))
                 try takenFile?.save()

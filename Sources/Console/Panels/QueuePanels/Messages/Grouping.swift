@@ -3,13 +3,13 @@ package import WarrenMessagesModel
 
 /// What the messages of one group have in common.
 package enum Grouping: Hashable, Sendable {
-    /// Groups failed messages by their task, reason, origin and the error that a consumer recorded. Other messages are
+    /// Groups failed messages by why and where they failed, and by their task name if they have one. Other messages are
     /// grouped by routing key.
     case cause
     /// Groups by the result of ``ReadMessage/value(named:)``.
     case value(String)
 
-    /// The most header names that are offered as groupings.
+    /// The maximum number of header names that are offered as groupings.
     private static let maxHeaderNames = 200
 
     /// The groupings to offer for the given messages: by cause, by each built-in value such as the routing key, and by

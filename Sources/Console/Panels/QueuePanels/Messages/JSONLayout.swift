@@ -1,7 +1,7 @@
 /// Indents JSON. It changes only the space between the tokens, so numbers, escapes and the order of keys stay as they
 /// were sent; a decoder would round `0.10000000000000000001` and drop a repeated key.
 struct JSONLayout {
-    /// What may come next (RFC 8259).
+    /// The kind of token that JSON's grammar allows next (RFC 8259).
     private enum Expected { case value, key, colon, commaOrEnd }
 
     /// Levels deeper than this are not indented further, so that deep nesting cannot make the output huge.
@@ -26,7 +26,9 @@ struct JSONLayout {
             let isTruncatedToken = isCut && layout.rest.isEmpty
             guard isValid || isTruncatedToken else { return nil }
         }
-        return layout.pendingClosers.isEmpty || isCut ? layout.lines + [layout.line] : nil
+        let areAllBracketsClosed = layout.pendingClosers.isEmpty
+        guard areAllBracketsClosed || isCut else { return nil }
+        return layout.lines + [layout.line]
     }
 
     /// Skips white space, and returns the first byte of the next token.

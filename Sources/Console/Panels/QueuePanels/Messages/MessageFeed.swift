@@ -13,9 +13,9 @@ package struct MessageFeed: Sendable {
 
     package enum Phase: Hashable, Sendable {
         case beginning, running
-        /// The user has stopped it.
+        /// The console has stopped the reading.
         case stopped
-        /// It has ended by itself, or did not begin.
+        /// The reading ended unexpectedly, or could not begin. The value is the reason.
         case failed(String)
     }
 
@@ -27,7 +27,7 @@ package struct MessageFeed: Sendable {
     var tail: TailStatus?
     package var hold: HoldStatus?
     package var search: SearchStatus?
-    /// Set if the queue is read only to send its messages back.
+    /// Set if the messages are being read in order to send them back to their origin, and not to browse them.
     package var sendBack: SendBack?
     /// Why a queue was read through the management API; nil if it was read over AMQP.
     var managementFallbackReason: String?
@@ -45,7 +45,7 @@ package struct MessageFeed: Sendable {
     var openMessageTopLine: Int?
     /// The body format that the user chose. It is used for every message whose body can be shown in it.
     var format: BodyFormat?
-    /// The selected message, while it is open or shown under the list.
+    /// The laid-out lines of the selected message, for the full view or the preview under the list.
     package var page: MessagePage?
 
     init(_ order: ReadOrder, _ ticket: Ticket, filter: MessageSelection, at now: Duration) {
@@ -78,8 +78,8 @@ package struct MessageFeed: Sendable {
     /// Whether the queue has more messages than were read.
     var hasUnread: Bool { isHolding && hold?.isReading == false && (hold?.waiting ?? 0) > 0 }
 
-    /// Appends a batch from the worker. An empty batch only shows that the reading is running, and updates the tail's
-    /// status.
+    /// Appends a batch of messages. The batch is empty if ``MessageFeedWorker`` only reports that the reading has
+    /// begun, or that a tail's status has changed.
     package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
         phase = .running
         tail = status
@@ -91,7 +91,7 @@ package struct MessageFeed: Sendable {
         log.append(messages)
     }
 
-    /// Lays out the selected message, unless its page is up to date.
+    /// Lays out the selected message in ``page``, unless the message, the width and the format are unchanged.
     mutating func updatePage(width: Int, clock: LocalClock) {
         guard let entry = log.selected else {
             page = nil
@@ -106,7 +106,7 @@ package struct MessageFeed: Sendable {
 // MARK: Words
 
 extension MessageFeed {
-    /// What is read: "tail of orders, key order.*".
+    /// Names the source of the messages, such as "tail of orders, key order.*".
     package var title: String {
         switch order {
         case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")

@@ -9,8 +9,8 @@ import WarrenTopology
 
 /// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.
 package enum ReadCommand: PanelRequest {
-    /// End the previous reading and begin to read a stream. There is no such command for a tail, which changes the
-    /// broker and so begins as a ``Mutation``.
+    /// End the previous reading and begin to read a stream. Tailing an exchange has no such command: it declares a
+    /// queue, so it is started by a ``Mutation``.
     case begin(Ticket, QueueID, StreamStart)
     /// End the previous reading and begin to search a file.
     case search(Ticket, ReadOrder)
@@ -18,7 +18,6 @@ package enum ReadCommand: PanelRequest {
     case more(Ticket)
     /// End this reading and all before it.
     case stop(Ticket)
-    /// Find the first offset of a stream.
     case findFirstOffset(QueueID)
 
     package func send(_ context: BrokerServices) {
@@ -70,12 +69,13 @@ final class MessageFeedWorker: Worker {
         var batchRequestedFor: Ticket?
     }
 
-    /// `pace` is the interval at which messages are posted to the console. Each post has at most `batch` messages, or
-    /// `queueBatch` if they come from a queue.
+    /// The interval at which messages are posted to the console.
     private static let pace: Duration = .milliseconds(100)
+    /// The maximum number of messages in one post from a tail, a stream or a file.
     private static let batch = 200
+    /// The maximum number of messages in one post from a queue.
     private static let queueBatch = 2_000
-    /// The most messages that are fetched through the management API.
+    /// The maximum number of messages to fetch through the management API.
     private static let maxFetched = 100
     /// How many times, at intervals of ``pace``, the worker checks for the first message of a stream.
     private static let firstMessageAttempts = 50
@@ -200,7 +200,8 @@ final class MessageFeedWorker: Worker {
         return .returned(messages.count)
     }
 
-    /// The mover for the messages that a reading holds; nil if another reading has replaced it.
+    /// The source of the reading `ticket`, which can move the messages that it holds unacked. Nil if another reading
+    /// has begun since.
     func mover(of ticket: Ticket) -> (any MessageMoving)? { running(ticket)?.source as? any MessageMoving }
 
     private func running(_ ticket: Ticket) -> Running? {
@@ -228,14 +229,16 @@ final class MessageFeedWorker: Worker {
         var tailStatus = source.tail
         var hold: HoldStatus?
         var search: SearchStatus?
-        let batch = source.hold == nil ? Self.batch : Self.queueBatch
+        let isQueue = source.hold != nil
+        let batch = isQueue ? Self.queueBatch : Self.batch
         post([.news(.arrived(ticket, [], tailStatus))])
         do throws(EndpointError) {
             while (try? await Task.sleep(for: Self.pace)) != nil {
                 // Dequeue even if no batch was requested, because that is how the source reports a failure.
                 let isBatchRequested = contents.withLock { $0.batchRequestedFor == ticket }
                 let messages = try source.dequeue(atMost: isBatchRequested ? batch : 0)
-                // Post the statuses after the messages that they count, and also if there are no messages.
+                // Deferred, so that the statuses follow the messages that they count, and are posted after `continue`
+                // too.
                 defer {
                     if let latest = source.hold, latest != hold {
                         hold = latest

@@ -7,7 +7,8 @@ import WarrenTerminal
 struct MessageFilterPrompt: PanelDialog {
     /// The filter that Escape brings back.
     private let originalFilter: MessageSelection
-    /// The marks when the prompt opened. They are kept here because a half-typed filter must not remove marks.
+    /// The messages that were marked when the prompt opened. A filter unmarks the messages that it hides, so the marks
+    /// are restored from here whenever the half-typed filter changes.
     private let marks: Set<Int>
     private var field: TextField
 

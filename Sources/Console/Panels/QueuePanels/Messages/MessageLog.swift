@@ -6,8 +6,8 @@ package struct MessageLog: Sendable {
     package struct Entry: Sendable {
         package let number: Int
         package let message: ReadMessage
-        /// The task and the failure are cached because they may come from a JSON body, which is too slow to decode for
-        /// each frame.
+        /// `message.task` and `message.failure` are cached here, because they may have to decode a JSON body, which is
+        /// too slow to do for each frame.
         package let task: String?
         package let failure: MessageFailure?
         package fileprivate(set) var group: String
@@ -25,12 +25,13 @@ package struct MessageLog: Sendable {
     /// messages are discarded, starting with those that the filter hides.
     static let maxMessages = 2_000
     package static let maxBytes = 16 << 20
-    /// Reading pauses once this many messages, or bytes, are listed from the selection onwards.
+    /// Reading pauses once this many messages, or bytes, lie between the selection and the end of the list.
     private static let maxMessagesAhead = maxMessages / 4
     private static let maxBytesAhead = maxBytes / 4
 
-    /// The messages that pass the filter, and the others; both oldest first.
+    /// The messages that pass the filter, oldest first.
     package private(set) var rows: [Entry] = []
+    /// The messages that the filter hides, oldest first.
     private var hiddenEntries: [Entry] = []
     /// The groups of the listed messages, largest first.
     private(set) var groups: [Group] = []
@@ -40,11 +41,11 @@ package struct MessageLog: Sendable {
     /// Whether old messages are discarded to stay within ``maxMessages`` and ``maxBytes``.
     private let forgetsOldest: Bool
     package private(set) var filter: MessageSelection
-    /// How many messages have arrived.
+    /// The number of messages received, including those that have since been discarded.
     package private(set) var receivedCount = 0
     /// The index of the selected row.
     package private(set) var cursor = 0
-    /// The numbers of the marked messages. All of them are listed.
+    /// The numbers of the marked messages. A message that the filter hides is never marked.
     package private(set) var marks: Set<Int> = []
     /// The scroll position: the first visible row. The view adjusts it to keep the selection visible.
     package var top = 0
@@ -65,10 +66,10 @@ package struct MessageLog: Sendable {
     /// All kept messages, oldest first, including those that the filter hides.
     var all: [Entry] { (rows + hiddenEntries).sorted { $0.number < $1.number } }
 
-    /// How many messages are kept.
     package var keptCount: Int { rows.count + hiddenEntries.count }
 
-    /// Whether more messages fit without pushing the selected one out.
+    /// Whether more messages should be read. False if the user has stopped following new messages, and enough are
+    /// already waiting below the selection.
     package var hasRoom: Bool {
         guard forgetsOldest, !followsNewest else { return true }
         let rowsAhead = rows.dropFirst(cursor)
@@ -117,7 +118,10 @@ package struct MessageLog: Sendable {
         for (row, entry) in rows.enumerated() {
             groupsByLabel[entry.group, default: Group(label: entry.group, first: row)].count += 1
         }
-        groups = groupsByLabel.values.sorted { $0.count == $1.count ? $0.first < $1.first : $0.count > $1.count }
+        groups = groupsByLabel.values.sorted { one, other in
+            if one.count != other.count { return one.count > other.count }
+            return one.first < other.first
+        }
         if !marks.isEmpty { marks.formIntersection(rows.map(\.number)) }
     }
 
@@ -130,12 +134,15 @@ package struct MessageLog: Sendable {
     /// Selects the first message of the group that is `step` places further down the list of groups, or up if negative.
     mutating func moveGroup(by step: Int) {
         guard let groupIndex = groupCursor else { return }
-        move(by: groups[max(0, min(groupIndex + step, groups.count - 1))].first - cursor)
+        let newGroupIndex = max(0, min(groupIndex + step, groups.count - 1))
+        let firstRowOfGroup = groups[newGroupIndex].first
+        move(by: firstRowOfGroup - cursor)
     }
 
     /// Selects the first message of the largest group, unless the selected message is in that group.
     mutating func selectLargestGroup() {
         followsNewest = false
+        // The largest group has the index 0.
         if let groupIndex = groupCursor, groupIndex > 0 { moveGroup(by: -groupIndex) }
     }
 

@@ -23,12 +23,13 @@ package struct MessagePage: Sendable {
     private static let maxValueLines = 200
 
     package let source: Source
-    /// The formats that fit the body, and the one shown.
+    /// The formats in which the body can be shown.
     let formats: [BodyFormat]
     let format: BodyFormat
     package private(set) var lines: [[Phrase]] = []
 
-    /// Lays out the message's path, its own headers, its body, its properties and the broker's headers, in that order.
+    /// Lays out, in this order: the path that the message took, its headers, its body, its properties, and the headers
+    /// that dead-lettering added.
     init(_ message: ReadMessage, _ source: Source, clock localClock: LocalClock) {
         let body = ShownBody(message)
         let formats = BodyFormat.fitting(body)
@@ -132,12 +133,14 @@ package struct MessagePage: Sendable {
     private mutating func add(_ phrases: [Phrase], indent: Int = 0, isProse: Bool = true) {
         var line: [Phrase] = []
         var columns = 0
+        let lineWidth = source.width
+        func fitsOnlyOnNextLine(_ text: String) -> Bool {
+            let textWidth = TextWidth.of(text)
+            return columns + textWidth > lineWidth && indent + textWidth <= lineWidth
+        }
         for (text, role) in phrases {
             var part = ""
-            // Start a new line if the phrase does not fit on this line, but does fit on the next.
-            if isProse, columns > indent, columns + TextWidth.of(text) > source.width,
-                indent + TextWidth.of(text) <= source.width
-            {
+            if isProse, columns > indent, fitsOnlyOnNextLine(text) {
                 lines.append(line)
                 line = []
                 part = String(repeating: " ", count: indent)
@@ -145,7 +148,7 @@ package struct MessagePage: Sendable {
             }
             for character in text {
                 let width = TextWidth.of(String(character))
-                if columns + width > source.width, columns > indent {
+                if columns + width > lineWidth, columns > indent {
                     lines.append(line + [(part, role)])
                     line = []
                     part = String(repeating: " ", count: indent)

@@ -49,6 +49,7 @@ extension PanelContext {
         case .queue(let id, _, _): return askToBrowse(id)
         case .file(let path, let id, _): return search(path, from: id, only: oldFeed.log.filter)
         case .stream(let id, let start):
+            // The `min` prevents an overflow.
             let nextOffset = oldFeed.offsets.map { min($0.latest, .max - 1) + 1 }
             // A new reading starts with an empty feed, so carry over the messages that were already received.
             return read(id, from: nextOffset.map(StreamStart.offset) ?? start) + [
@@ -63,14 +64,14 @@ extension PanelContext {
     /// Filters the messages. A file is searched again from its start. If older messages of a stream were already
     /// discarded, the stream is read again from the first offset received, because they may match.
     ///
-    /// Nothing happens if `filter` equals `previousFilter`, which by default is the current one. The filter prompt
-    /// passes the filter from before it opened, because it changes the current one while the user types.
+    /// Nothing happens if `filter` equals `previousFilter`, which defaults to the feed's current filter. The filter
+    /// prompt must pass `previousFilter`, because it has already changed the feed's filter while the user typed.
     func filterMessages(_ filter: MessageSelection, after previousFilter: MessageSelection? = nil) -> [PanelEffect] {
         guard let oldFeed = feed, filter != (previousFilter ?? oldFeed.log.filter) else { return [] }
         if let path = oldFeed.file { return search(path, from: oldFeed.order.target, only: filter) }
         let applyFilter = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
-        guard case .stream(let id, _) = oldFeed.order, let firstOffset = oldFeed.offsets?.first,
-            oldFeed.log.keptCount < oldFeed.log.receivedCount
+        let hasDiscardedMessages = oldFeed.log.keptCount < oldFeed.log.receivedCount
+        guard hasDiscardedMessages, case .stream(let id, _) = oldFeed.order, let firstOffset = oldFeed.offsets?.first
         else { return [applyFilter] }
         return [applyFilter, MessagesPanel.update { _, state in state.read(id, from: .offset(firstOffset)) }]
     }
@@ -150,8 +151,8 @@ extension MessagesPanel {
     /// Puts held messages back if the user has been idle for too long, fits the feed to the screen, requests another
     /// batch if there is room, and advances a send-back that is in progress.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        // Once the broker has answered, count the messages that exist only in files. The empty list ensures that this
-        // happens only once, so the recursive call continues below.
+        // Once the broker has first answered, count the messages that exist only in files. Setting `onlyInFiles` makes
+        // all later calls skip this step, including the recursive one.
         if onlyInFiles == nil, let folder = state.existingCopiesDirectory, state.monitor.overview.value != nil,
             !state.isReplay
         {
@@ -216,9 +217,9 @@ extension MessagesPanel {
         case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
         case .back: return state.stopReading() + leave
         // In the list of a live tail or stream, the pause key stops following new messages instead of the polling.
-        case .pause
-        where canFollow && !state.isMessageOpen && !state.showsPast
-            && !state.monitor.isPaused:
+        case .pause:
+            let isLive = !state.showsPast && !state.monitor.isPaused
+            guard canFollow, isLive, !state.isMessageOpen else { return nil }
             feed?.log.followsNewest.toggle()
         default: return nil
         }

@@ -20,15 +20,15 @@ package struct MessagesPanel: BackgroundPanel {
             .restoreAll, .openFile,
         ])
 
-    /// The messages that the panel shows, with the state of their reading; nil until something is read.
+    /// The messages that the panel shows, and how far reading them has got; nil until something is read.
     package var feed: MessageFeed?
-    /// The files whose messages exist nowhere else; nil until the console has looked for such files.
+    /// The saved files that hold the only copy of some messages; nil until the console has looked for such files.
     var onlyInFiles: [(path: String, count: Int)]?
 
     package init() {}
 
-    /// The line that other panels show while a queue is held, or a tail or a stream is being read. Nil for a file,
-    /// which does not involve the broker.
+    /// The line that other panels show while this one holds a queue's messages unacked, tails an exchange or reads a
+    /// stream. Nil while it shows a file, which does not involve the broker.
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
         // While a move is running, the stop key applies to the move.
@@ -43,8 +43,9 @@ package struct MessagesPanel: BackgroundPanel {
             let source = feed.isTail ? "tail of \(name)" : "stream \(name)"
             line = "\(source): \(feed.log.receivedCount.grouped) received  :messages shows it  \(stopKey) stops it"
         }
+        let lineForOtherPanels: String? = state.panel == .messages ? nil : line
         // Switching to another broker stops the reading, so that no tail stays bound and no messages stay held unseen.
-        return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
+        return Activity(line: lineForOtherPanels, onSwitch: .stops, stop: state.stopReading())
     }
 
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
@@ -140,12 +141,16 @@ extension Precondition {
     /// Tailing declares a queue and bindings, and browsing a queue delivers its messages, so both count as changes.
     /// Reading a stream changes nothing.
     fileprivate static let readingIsAllowed = Precondition { state in
-        state.feed?.isQueue == true || state.feed?.isTail == true ? state.writeGuard.refusal(at: state.now) : nil
+        let changesBroker = state.feed?.isQueue == true || state.feed?.isTail == true
+        return changesBroker ? state.writeGuard.refusal(at: state.now) : nil
     }
 
     /// Requires that the selected exchange can be tailed. An exchange that is not listed is judged by its name alone.
     fileprivate static let tailable = Precondition { state in
-        guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }
+        guard let id = state.targetExchange else {
+            let isOtherDetailOpen = state.list.opened != nil
+            return isOtherDetailOpen ? "open one exchange first" : nil
+        }
         let exchange = state.monitor.exchanges.value?.items.first { $0.id == id }
         return TailPlan.refusal(of: exchange ?? ExchangeInfo(vhost: id.vhost, name: id.name))
     }
@@ -183,8 +188,8 @@ extension Mutation {
             didEnd: { state, result in
                 guard case .failure = result, state.feed?.ticket == ticket else { return [] }
                 // The Messages panel shows the failure itself, so clear the status line if that panel is open.
-                return MessagesPanel.markFailedIfNeeded(after: result)
-                    + (state.panel == .messages ? [.status(nil)] : [])
+                let clearStatus: [PanelEffect] = state.panel == .messages ? [.status(nil)] : []
+                return MessagesPanel.markFailedIfNeeded(after: result) + clearStatus
             })
     }
 }

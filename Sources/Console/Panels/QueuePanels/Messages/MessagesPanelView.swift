@@ -12,13 +12,13 @@ struct MessagesLayout {
     let box: Rect
     /// The screen rows that list the messages.
     let rows: Range<Int>
-    /// The area under the rows, for the sentence that explains the state of the reading.
+    /// The area under the rows, for a sentence that says how reading the messages is going.
     let explanation: Rect
-    /// The groups, under the list; nil if the screen is too short.
+    /// The box under the list that counts the messages by group; nil if there are no groups or too few rows.
     let groups: Rect?
     /// The selected message: beside the list on a wide screen, under it on a tall one.
     let preview: Rect?
-    /// The rows of the open message.
+    /// The screen rows that a message fills when it is opened over the whole panel.
     let page: Range<Int>
 
     /// From this width on, the preview stands beside the list.
@@ -37,8 +37,8 @@ struct MessagesLayout {
             listArea = whole.share(0, of: 2)
             preview = whole.share(1, of: 2)
         } else {
-            listArea =
-                size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardPanelRows)) : whole
+            let isTallEnoughForPreview = size.rows >= ListLayout.previewHeight
+            listArea = isTallEnoughForPreview ? whole.top(max(size.rows / 2, Self.standardPanelRows)) : whole
             preview = listArea.rows < whole.rows ? whole.below(listArea.rows) : nil
         }
         // The groups get at most a fifth of the list's area, plus two rows for their border.
@@ -57,7 +57,9 @@ struct MessagesLayout {
     /// The width of a message's lines: that of the whole panel if the message is open, and otherwise that of the
     /// preview. The border and its padding take four columns.
     func pageWidth(isOpen: Bool, in size: Size) -> Int {
-        (isOpen ? size.columns : preview?.columns ?? size.columns) - 4
+        let previewWidth = preview?.columns ?? size.columns
+        let boxWidth = isOpen ? size.columns : previewWidth
+        return boxWidth - 4
     }
 
     /// The index of the first message that is visible in the list.
@@ -70,7 +72,7 @@ extension PanelContext {
     var messagesLayout: MessagesLayout { MessagesLayout(panelSize, groups: feed?.log.groups.count ?? 0) }
 }
 
-/// Draws the list of messages with their groups and the selected one, or the one that is open.
+/// Draws the list of messages, their groups and a preview of the selected message. An open message replaces all three.
 enum MessagesPanelView {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         guard let feed = state.feed else {
@@ -92,7 +94,9 @@ enum MessagesPanelView {
             "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
             + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
         let words = RowDescription(text: text, role: .dim)
+        // The border and its padding take two rows and four columns.
         let neededRows = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
+        // Draw the exchanges that can be tailed below those rows. What remains is the box for the text.
         let box = RelatedObjects.fill(whole, under: neededRows, state, &canvas) { relatedObjects(state.monitor) }
         TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
         words.draw(in: TitledBox.inside(box), &canvas)
@@ -120,6 +124,7 @@ enum MessagesPanelView {
         // The message gets at least half of the rows, so that the boxes under it do not move with each message.
         let neededRows = max(2 + (feed.page?.lines.count ?? 0), canvas.size.rows / 2)
         let id = feed.order.target
+        // Draw the charts below those rows. What remains is the area for the message.
         let area = RelatedObjects.fill(preview, under: neededRows, state, &canvas) {
             RelatedObjects(
                 charts: feed.isTail
@@ -170,14 +175,18 @@ enum MessagesPanelView {
         var pen = inside.column
         // A count that does not fit is truncated if at least this many columns remain, and is otherwise left out.
         let minTruncatedWidth = 20
-        for (text, role) in feed.figures where pen + min(TextWidth.of(text), minTruncatedWidth) <= inside.endColumn {
-            pen += canvas.put(TextWidth.cutEnd(text, inside.endColumn - pen), role, column: pen, row: inside.row) + 2
+        let gap = 2
+        for (text, role) in feed.figures {
+            let freeWidth = inside.endColumn - pen
+            guard freeWidth >= min(TextWidth.of(text), minTruncatedWidth) else { continue }
+            pen += canvas.put(TextWidth.cutEnd(text, freeWidth), role, column: pen, row: inside.row) + gap
         }
         let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
         canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
         // If the list is empty, the explanation uses its rows, so that a long error fits.
-        feed.words(key: state.keyName(of:)).draw(
-            in: feed.log.rows.isEmpty ? inside.below(2) : layout.explanation, &canvas)
+        let explanationArea = feed.log.rows.isEmpty ? inside.below(2) : layout.explanation
+        let explanation = feed.words(key: state.keyName(of:))
+        explanation.draw(in: explanationArea, &canvas)
     }
 
     private typealias ListColumn = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
@@ -261,7 +270,9 @@ enum MessagesPanelView {
             if log.marks.contains(entry.number) || entry.group == selectedGroup {
                 canvas.put("✓", .key, column: 1, row: row)
             }
-            if top + row - 1 == log.cursor, !feed.groupsHaveFocus { highlightRow(row, &canvas) }
+            // Row 0 holds the column headings.
+            let entryIndex = top + row - 1
+            if entryIndex == log.cursor, !feed.groupsHaveFocus { highlightRow(row, &canvas) }
         }
     }
 
@@ -286,9 +297,11 @@ enum MessagesPanelView {
             let meterWidth = canvas.size.columns / 8
             let countWidth = (log.groups.first?.count ?? 0).grouped.count
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
-                canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meterWidth)
-                canvas.put(group.count.grouped, .text, endingAt: meterWidth + 2 + countWidth, row: row)
-                let labelColumn = meterWidth + 3 + countWidth
+                let shareOfMessages = Double(group.count) / Double(log.rows.count)
+                canvas.putMeter(shareOfMessages, column: 1, row: row, width: meterWidth)
+                let countEnd = meterWidth + 2 + countWidth
+                canvas.put(group.count.grouped, .text, endingAt: countEnd, row: row)
+                let labelColumn = countEnd + 1
                 let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - labelColumn - 1)
                 canvas.put(label, .text, column: labelColumn, row: row)
                 if feed.groupsHaveFocus, top + row == log.groupCursor { highlightRow(row, &canvas) }

@@ -39,6 +39,7 @@ extension Mutation {
         let (verb, inProgress) = order.verbs
         // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
         let takesFromQueue = order.source == .queue
+        let isCopy = order.keeps
         return Mutation(
             words: Words(
                 verb: verb, inProgress: inProgress.capitalizedFirst,
@@ -54,7 +55,7 @@ extension Mutation {
             },
             perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)
             },
-            onlyReads: order.keeps && !takesFromQueue && !order.publishes,
+            onlyReads: isCopy && !takesFromQueue && !order.publishes,
             usesAMQP: takesFromQueue || order.publishes,
             job: .move,
             didEnd: { state, result in
@@ -66,8 +67,8 @@ extension Mutation {
             })
     }
 
-    /// Removes the progress line, and notes in the status if the user stopped the move. After a restore, it also
-    /// recounts the messages that exist only in files.
+    /// Removes a finished move's progress line, and adds "stopped" to the status if the user stopped it. After a
+    /// restore from a file, it also recounts the messages that exist only in files.
     private static func effectsAfterMove(_ order: MoveOrder, _ state: any PanelContext) -> [PanelEffect] {
         var effects = [QueuesPanel.change { $0.move = nil }]
         if let move = state[QueuesPanel.self].move, move.isStopping { effects.append(.appendToStatus("; stopped")) }

@@ -35,8 +35,10 @@ extension Form {
             }
             order.count = count
             order.safetyCopies = safetyCopies(copies, fields)
-            let mutation: Mutation = order.target == .origin ? .browse(order.look, ticket, for: order) : .move(order)
-            return mutation.withPreview
+            guard order.target == .origin else { return Mutation.move(order).withPreview }
+            // Each message names its own origin, so the messages must be read before the move can be confirmed.
+            let readingOrder = order.look
+            return Mutation.browse(readingOrder, ticket, for: order).withPreview
         }.overAMQP
     }
 
@@ -46,7 +48,7 @@ extension Form {
     /// - Parameters:
     ///   - body: The new body, if the user has edited a message.
     ///   - copies: The directory for safety copies; nil if none may be made.
-    ///   - notes: The directory for ``RestoreNotes``.
+    ///   - notes: The directory in which a restore from a file records its progress.
     package static func move(
         _ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, notes: String? = nil, at now: Duration
     ) -> Form {
@@ -65,7 +67,8 @@ extension Form {
             // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
             let forbiddenTarget = body == nil && isHeld ? choice.from : nil
             let target = try target(fields, from: forbiddenTarget)
-            var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
+            let isCopy = fields[.mode].chosen(MoveMode.self) != .move
+            var order = choice.order(to: target, keeps: isCopy, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
             return .move(order, heldBy: choice.holder, summary: summary).restoring(choice, notes: notes).withPreview
         }.overAMQP.about(summary)
@@ -85,7 +88,8 @@ extension Form {
         ) { fields throws(Problem) in
             try checkFile(in: fields)
             let path = fields[.file].path
-            let order = choice.order(to: .file(path), keeps: fields[.afterSaving].chosen(AfterSaving.self) != .remove)
+            let keepsOriginals = fields[.afterSaving].chosen(AfterSaving.self) != .remove
+            let order = choice.order(to: .file(path), keeps: keepsOriginals)
             return .move(order, heldBy: choice.holder, summary: summary).withPreview
         }.about(summary)
     }

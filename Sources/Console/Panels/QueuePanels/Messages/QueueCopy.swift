@@ -13,9 +13,9 @@ package struct QueueCopy: Hashable, Sendable {
 
     /// The approximate size of a message's line in the file, without the body.
     static let lineOverheadBytes = 200
-    /// The maximum time to wait for the broker's statistics to show that the queue is empty.
+    /// How long a deletion waits at most for the broker's statistics to show that the queue is empty.
     private static let statisticsTimeout: Duration = .seconds(20)
-    /// How often the queue's count is read during that time.
+    /// How often the queue's message count is read while a deletion waits for it to reach 0.
     private static let pollInterval: Duration = .milliseconds(250)
     private static let consumerRefusal = "it has a consumer"
 
@@ -39,7 +39,7 @@ package struct QueueCopy: Hashable, Sendable {
         return order
     }
 
-    /// The text of the confirmation. `caveat` is the sentence in which a purge and a deletion differ.
+    /// The text that confirms a purge or deletion with a copy. `caveat` is the sentence specific to that action.
     private func blastRadius(_ queueInfo: QueueInfo, undo: Undo?, caveat: String) -> BlastRadius {
         let bytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map { bodyBytes, messageCount in
             bodyBytes &+ messageCount &* Self.lineOverheadBytes
@@ -109,7 +109,10 @@ package struct QueueCopy: Hashable, Sendable {
     private func moveAndDelete(_ context: BrokerServices) async throws(EndpointError) -> MoveTally {
         var tally = try await context.move(order)
         do throws(EndpointError) {
-            if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
+            if tally.problem == nil {
+                let reasonNotDeleted = try await deleteIfEmpty(context, &tally)
+                tally.problem = reasonNotDeleted
+            }
         } catch {
             tally.problem = error.message
             // The broker may have deleted the queue without its answer arriving.
@@ -153,7 +156,11 @@ package struct QueueCopy: Hashable, Sendable {
         while true {
             let queueInfo = try await endpoint.listedQueue(queue, withStatistics: false)
             let isClassic = queueInfo.type == nil || queueInfo.type == .classic
-            emptySince = queueInfo.messages == 0 ? emptySince ?? .now : nil
+            if queueInfo.messages != 0 {
+                emptySince = nil
+            } else if emptySince == nil {
+                emptySince = .now
+            }
             // A quorum queue's counts lag, so a zero may predate the latest messages. Trust it only after a full
             // statistics interval.
             if let emptySince, isClassic || .now - emptySince >= statisticsLag {
@@ -199,7 +206,7 @@ extension Mutation {
             mutation.removes = nil
             mutation.undo = .restoring(restore, to: target)
         }
-        // An empty copy needs no restore, which is the only step that runs as a job.
+        // If no messages were saved, drop the restore from the undo. It is the only step that has a `job`.
         if tally.moved == 0 { mutation.undo?.steps.removeAll { $0.job != nil } }
         return mutation
     }
@@ -235,10 +242,10 @@ extension Undo {
 }
 
 extension PanelContext {
-    /// Where this broker's copies are; nil if the console keeps no files.
+    /// The directory that holds the messages saved from this broker; nil if the console keeps no files.
     var existingCopiesDirectory: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
 
-    /// Where new copies go; nil if none may be made.
+    /// The directory for new copies of messages; nil if the console may not make any.
     var newCopiesDirectory: String? { broker.allowsCopies ? existingCopiesDirectory : nil }
 
     /// Where a copy of the queue would go; nil if none can be made.
@@ -262,7 +269,7 @@ extension Action {
         })
 }
 
-/// Reads the folder of the copies, and opens a menu of them, the newest first.
+/// Opens a menu of the files in which messages were saved, the newest first.
 struct ListCopies: PanelRequest {
     /// The entries of the menu for one copy, in their order.
     private enum Command: String, CaseIterable {
@@ -372,6 +379,7 @@ struct ListCopies: PanelRequest {
             ),
             target: ObjectID(vhost: "", name: file.path), changes: [],
             readBlastRadius: { _, _ in
+                // A file has a `TakenFile` marker until all the messages that were taken from the broker are restored.
                 let isOnlyCopy = TakenFile(path: file.path) != nil
                 return BlastRadius(
                     needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []

@@ -62,7 +62,7 @@ extension StreamStart {
         } else if let unit = text.last.flatMap({ secondsPerUnit[$0] }), let count = UInt32(text.dropLast()) {
             self = .ago(Int(count) * unit)
         } else {
-            // Complete a partial date or time to the 20 characters of an ISO 8601 timestamp.
+            // Fill in the missing end of the 20-character ISO 8601 form: "2026-03-14T09:30" gains ":00Z".
             let timestamp = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
             // The parser accepts the 31st of February, so check that the date formats to the same text.
             guard let date = try? Date(timestamp, strategy: .iso8601), date.formatted(.iso8601) == timestamp else {

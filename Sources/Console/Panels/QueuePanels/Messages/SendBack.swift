@@ -11,7 +11,7 @@ package struct SendBack: Sendable {
     package let order: MoveOrder
     /// Whether the move has been presented for confirmation, or started without one.
     package var hasOfferedMove = false
-    /// The status message about the move, which is shown again once the other messages are back in their queue.
+    /// The move's outcome for the status line. It is shown again once the messages that were not moved are requeued.
     package var result: StatusMessage?
 }
 
@@ -27,14 +27,18 @@ extension MessageFeed {
         if !sendBack.hasOfferedMove, hasMessagesToMove {
             self.sendBack?.hasOfferedMove = true
             // If requeueing could lose messages, the user confirmed before they were read, so do not ask again.
-            order.isReviewed = hold?.isHarmedByReturn != true
+            let needsConfirmation = hold?.isHarmedByReturn != true
+            order.isReviewed = needsConfirmation
             let move = Mutation.move(order, heldBy: ticket)
-            return [order.isReviewed ? .confirm(move) : .send(move)]
+            return [needsConfirmation ? .confirm(move) : .send(move)]
         }
-        let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
-        self.sendBack?.result =
-            sendBack.hasOfferedMove
-            ? state.status : StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
+        if sendBack.hasOfferedMove {
+            // Remember what the status line says about the move, so that it can be shown again after the requeue.
+            self.sendBack?.result = state.status
+        } else {
+            let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
+            self.sendBack?.result = StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
+        }
         return state.stopReading()
     }
 }

@@ -59,7 +59,7 @@ extension PolledList<[PolicyInfo]> {
 }
 
 extension PolledList<Page<QueueInfo>> {
-    /// Above this number of queues, only the number is requested: the whole list takes RabbitMQ seconds.
+    /// A broker with more queues than this is asked only for their count, because listing them would take seconds.
     private static let maxQueues = 20_000
 
     /// Every queue without statistics, to count the queues of each policy.

@@ -66,7 +66,6 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Sets a policy or an operator policy.
     package static func setPolicy(_ policy: PolicyInfo) -> Mutation {
         Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),

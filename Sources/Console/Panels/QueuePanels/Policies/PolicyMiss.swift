@@ -27,7 +27,7 @@ enum PolicyMiss: Hashable {
         self = winner.priority == policy.priority ? .tied(with: winner.name) : .outranked(by: winner.name)
     }
 
-    /// Whether the author of the policy probably did not intend this. Only losing to a higher priority is expected.
+    /// Whether the miss is probably a mistake. Only losing to a policy of higher priority counts as intended.
     var isSurprising: Bool { if case .outranked = self { false } else { true } }
 
     var words: String {

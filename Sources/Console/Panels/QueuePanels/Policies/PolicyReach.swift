@@ -5,8 +5,9 @@ struct PolicyReach: Hashable, Sendable {
     let policy: PolicyInfo
     /// The names of the queues that the policy applies to. Only the queues that were read are included.
     let queues: [String]
-    /// How many queues were read, and how many there are in its vhost.
+    /// How many queues were checked. Only the first page is read, so this may be less than `total`.
     let readCount: Int
+    /// The number of queues in the policy's vhost.
     let total: Int
 
     /// Reads the policy and the first page of its vhost's queues.

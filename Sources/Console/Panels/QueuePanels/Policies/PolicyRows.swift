@@ -66,13 +66,13 @@ enum PolicyRows {
 }
 
 extension PolicyInfo {
-    /// Identifies the policy: an operator policy may have the same name as another one.
+    /// Identifies the policy. The name is not enough, because a policy and an operator policy may share one.
     package var ref: ObjectRef { isOperator ? .operatorPolicy(id) : .policy(id) }
 
     /// Its name, marked if it is an operator policy.
     package var title: String { isOperator ? "\(name) (operator)" : name }
 
-    /// Its settings in the order of their names.
+    /// The policy's definition as `key=value` pairs, sorted by key.
     package var settings: String {
         definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     }
@@ -91,18 +91,18 @@ extension PolicyInfo {
         queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
 
-    /// The number of queues that the policy applies to. Nil if there are too many queues to load, or if this is an
-    /// operator policy and the broker's queue list does not report those. That is the case before RabbitMQ 4.3, and is
-    /// recognised by the missing effective policy definitions.
+    /// The number of queues that the policy applies to; nil if that is unknown, for example because there are too many
+    /// queues to load.
     package func count(in queues: Page<QueueInfo>?) -> Int? {
         guard let queues, queues.isWhole else { return nil }
+        // Before RabbitMQ 4.3, this list reports neither the queues' operator policies nor their effective definitions.
         if isOperator, !queues.items.isEmpty, queues.items.allSatisfy({ $0.effectivePolicyDefinition == nil }) {
             return nil
         }
         return queues.items.count(where: applies)
     }
 
-    /// The number of queues to which it applies, as text.
+    /// Says how many queues the policy applies to, such as "3 of 40 queues".
     package func queueCountText(in queues: Page<QueueInfo>?) -> String {
         guard let queues else { return "… (the queues are being counted)" }
         let total = queues.totalCount.grouped
@@ -112,7 +112,7 @@ extension PolicyInfo {
 }
 
 extension ObjectDetail {
-    /// A policy with the queues to which it applies, and those that it only matches.
+    /// Describes a policy, lists the queues that it applies to, and then those that it matches but does not apply to.
     init(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?, among policies: [PolicyInfo]) {
         self.init()
         add("vhost", policy.vhost)

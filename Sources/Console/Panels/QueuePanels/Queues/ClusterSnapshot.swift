@@ -20,7 +20,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterSnapshot {
         var faults: FaultState?
-        // Conforming to `FaultInjecting` is not enough, because a remote endpoint does so even if its broker cannot
+        // Check the capability first, because a remote endpoint conforms to `FaultInjecting` even if its broker cannot
         // inject faults.
         if try await endpoint.capabilities().injectsFaults {
             faults = try await (endpoint as? any FaultInjecting)?.faults()
@@ -83,20 +83,22 @@ package struct ClusterSnapshot: Hashable, Sendable {
     /// One sentence for each way in which the fault affects queues.
     private static func queueSentences(for fault: Fault, _ impact: FaultImpact) -> [String] {
         var sentences: [String] = []
-        func add(_ queues: [QueueID], _ singular: String, _ plural: String) {
-            if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? singular : plural)) }
+        func addSentence(_ queues: [QueueID], _ singular: String, _ plural: String) {
+            guard !queues.isEmpty else { return }
+            let effect = queues.count == 1 ? singular : plural
+            sentences.append(Self.list(queues) + " " + effect)
         }
-        add(
+        addSentence(
             impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",
             "lose their majority and stop; confirmed messages are kept.")
-        add(
+        addSentence(
             impact.losesLeader, "loses its leader; another member takes over.",
             "lose their leaders; other members take over.")
-        add(
+        addSentence(
             impact.unavailable, "has no replica and is unavailable until the node is back.",
             "have no replicas and are unavailable until the node is back.")
         if case .node(_, let kind) = fault, [.crash, .powerLoss, .restart].contains(kind) {
-            add(
+            addSentence(
                 impact.transient, "is not durable, and is lost with its messages.",
                 "are not durable, and are lost with their messages.")
         }
@@ -159,7 +161,6 @@ extension Fault {
         }
     }
 
-    /// The effect of the repair, as a sentence.
     fileprivate var repairSentence: String {
         switch self {
         case .node(_, .restart): "The node starts, catches up with the others, and then accepts clients."

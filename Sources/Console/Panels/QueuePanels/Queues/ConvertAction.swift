@@ -48,7 +48,8 @@ extension PanelContext {
             QueueCheck.convertible.refusal(queue, self).map { "\(queue.name) (\($0))" }
         }
         let convertibleQueues = markedQueues.filter { QueueCheck.convertible.refusal($0, self) == nil }
-        // A queue and the temporary queue of its conversion stand for the same conversion.
+        // Replace the temporary queue of an interrupted conversion with the original, so that it is converted only
+        // once.
         let ids = Set(convertibleQueues.map { ConversionNames($0.id).queue }).sorted()
         let variant = BulkDialog.Variant(
             mutations: ids.map(conversion),
@@ -80,8 +81,8 @@ extension Mutation {
         return conversion
     }
 
-    /// The work that runs a conversion. It consists of more than one move, so each report of progress carries the order
-    /// of the current move as well as its tally.
+    /// The work that runs a conversion. The messages move to a temporary queue and back, so each progress report says
+    /// which move is running (`order`) as well as how far it has got (`tally`).
     private static func conversionWork(_ order: MoveOrder) -> Work {
         { context throws(EndpointError) in
             guard let mover = context.mover as? any QueueLocking else {

@@ -7,16 +7,16 @@ package import WarrenPanelKit
 import WarrenPattern
 import WarrenTerminal
 
-/// The notes that the queue list shows when it is built from the message counts of all queues, instead of from their
-/// full statistics.
+/// The notes of the queue list on a broker with very many queues. There the list is built from message counts alone,
+/// and full statistics are fetched only for the rows on the screen.
 extension CountedQueues {
     /// The minimum panel width, in columns, at which the list's border has room for a long node name.
     private static let wideColumns = 140
     /// Figures that are older than this many polling intervals are shown as a warning.
     private static let intervalsUntilOld = 3
 
-    /// Notes on the nodes that report no metrics, and on the age of the visible rows' statistics. The age of the counts
-    /// is shown in the header instead.
+    /// The notes for the queue list's border: which nodes report no metrics, and how old the visible rows' statistics
+    /// are.
     package func summary(_ state: any PanelContext) -> [(String, ThemeRole)] {
         var parts: [(String, ThemeRole)] = []
         if let firstMissing = counts.missing.first {
@@ -28,7 +28,8 @@ extension CountedQueues {
         let readTimes = state.queuesOnScreen.compactMap { readAt[$0] }
         guard let oldestReadTime = readTimes.min() else { return parts }
         let age = max(.zero, state.viewedAt - oldestReadTime)
-        let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * Self.intervalsUntilOld
+        let pollingInterval = max(state.monitor.interval, PollingLimits.minRemoteListInterval)
+        let isOld = age > pollingInterval * Self.intervalsUntilOld
         let role: ThemeRole = isOld ? .warning : .dim
         switch counts.source {
         case .prometheus: parts.append(("rates \(Figures.age(age)) old", role))
@@ -39,7 +40,8 @@ extension CountedQueues {
         return parts
     }
 
-    /// Explains why Prometheus does not provide all counts, and the consequence; nil if it provides them all.
+    /// Tells the user why some message counts do not come from Prometheus, and that they are refreshed less often. Nil
+    /// if Prometheus provides them all.
     var missingCountsNote: String? {
         if case .management(let reason) = counts.source {
             return "The sort order is refreshed less often without Prometheus (\(reason))."

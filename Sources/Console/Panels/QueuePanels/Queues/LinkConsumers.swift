@@ -7,14 +7,15 @@ import WarrenTerminal
 
 /// The consumers of a queue that are links of AMQP 1.0 clients. They have credit instead of a prefetch, and no channel.
 enum LinkConsumers {
-    /// Returns the table of ordinary consumers, if there are any, followed by a table of the links. `others` lays out
-    /// the first table. Links that `links` does not describe are counted in a last line.
+    /// Lists a queue's consumers in two tables: the ordinary ones, which `ordinaryTable` lays out, and then the AMQP
+    /// 1.0 links. A last line counts the links whose details are missing from `links`.
     static func lines(
-        _ consumers: [ConsumerInfo], _ links: QueueLinks?, others: ([ConsumerInfo]) -> [ObjectDetail.Line]
+        _ consumers: [ConsumerInfo], _ links: QueueLinks?, ordinaryTable: ([ConsumerInfo]) -> [ObjectDetail.Line]
     ) -> [ObjectDetail.Line] {
         let linkCount = consumers.count(where: \.isLink)
-        guard linkCount > 0 else { return others(consumers) }
-        var lines = linkCount == consumers.count ? [] : others(consumers.filter { !$0.isLink }) + [.empty]
+        guard linkCount > 0 else { return ordinaryTable(consumers) }
+        let ordinaryConsumers = consumers.filter { !$0.isLink }
+        var lines: [ObjectDetail.Line] = ordinaryConsumers.isEmpty ? [] : ordinaryTable(ordinaryConsumers) + [.empty]
         lines.append(.row(cells("AMQP 1.0 LINK", "CREDIT", "COUNT", "USER", "CLIENT"), .dim, nil))
         lines += (links?.found ?? []).map(line)
         let unknownLinkCount = linkCount - (links?.found.count ?? 0)
@@ -36,12 +37,12 @@ enum LinkConsumers {
     private static func line(_ found: QueueLinks.Found) -> ObjectDetail.Line {
         let link = found.link
         let connection = found.connection
-        return .row(
-            cells(
-                link.name ?? Figures.notProvided, Figures.count(link.credit), Figures.count(link.deliveryCount),
-                connection.user ?? Figures.notProvided, connection.title)
-                + (link.hasTimedOut == true ? " timed out" : ""),
-            link.hasTimedOut == true ? .warning : .text, ObjectDetail.Link(opens: .connection(connection.name)))
+        let text = cells(
+            link.name ?? Figures.notProvided, Figures.count(link.credit), Figures.count(link.deliveryCount),
+            connection.user ?? Figures.notProvided, connection.title)
+        let opensConnection = ObjectDetail.Link(opens: .connection(connection.name))
+        if link.hasTimedOut == true { return .row(text + " timed out", .warning, opensConnection) }
+        return .row(text, .text, opensConnection)
     }
 
     /// Explains why the client of a link is not known.

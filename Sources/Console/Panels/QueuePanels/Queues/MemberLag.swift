@@ -7,7 +7,7 @@ struct MemberLag: Hashable, Sendable {
     static let leastEntries = 1_000
 
     let node: String
-    /// How many committed entries it has not written; nil if it does not report its log.
+    /// How many committed entries the member has yet to write; nil if it is down or does not report its log.
     let entries: Int?
 
     /// The members that lag: first those that do not answer, then those that are furthest behind. Empty if no leader
@@ -24,7 +24,6 @@ struct MemberLag: Hashable, Sendable {
         return lags.sorted { ($0.entries ?? .max) > ($1.entries ?? .max) }
     }
 
-    /// "rabbit@mq-2 is 52,000 log entries behind".
     var words: String {
         entries.map { "\(node) is \($0.grouped) log entries behind" } ?? "\(node) does not answer"
     }

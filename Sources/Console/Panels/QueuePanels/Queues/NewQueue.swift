@@ -31,12 +31,13 @@ private struct NewQueue {
             arguments.merge(Self.deadLetterArguments(to: name, for: type)) { $1 }
             // Lift the dead-letter queue's delivery limit. A dead letter keeps its delivery count, so RabbitMQ 4's
             // default limit would drop it the first time that it is browsed.
-            let noLimit: [String: JSONValue] =
-                type == .quorum && isRabbitMQ
-                ? ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)] : [:]
+            var deadLetterQueueArguments: [String: JSONValue] = [:]
+            if type == .quorum, isRabbitMQ {
+                deadLetterQueueArguments["x-delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
+            }
             deadLetters = (
                 QueueID(vhost: id.vhost, name: name),
-                QueueSettings(durable: true, autoDelete: false, type: declaredType, arguments: noLimit)
+                QueueSettings(durable: true, autoDelete: false, type: declaredType, arguments: deadLetterQueueArguments)
             )
         }
         // Arguments that the user typed override those derived from the other fields.
@@ -109,7 +110,7 @@ private struct NewQueue {
         return [queueSentence, "Creates \(deadLetters.id.name) for its rejected and expired messages\(limit)."]
     }
 
-    /// The mutation that declares the queue, after its dead-letter queue if it gets one.
+    /// The mutation that declares the queue. If the user asked for a dead-letter queue, that is declared first.
     var mutation: Mutation {
         let declaration = Mutation.declareQueue(id, settings)
         guard let (deadLetterID, deadLetterSettings) = deadLetters else { return declaration }
@@ -170,7 +171,7 @@ extension Form {
     }
 }
 
-/// A queue that is declared without the form. It has a value for each of the form's fields.
+/// A request to declare a queue without opening the "Declare a queue" form. Its properties are that form's fields.
 package struct QueueOrder: Sendable {
     package let id: QueueID
     /// Nil for the default type of the vhost.
@@ -181,7 +182,7 @@ package struct QueueOrder: Sendable {
     package var messageTTL: Int?
     package var isDurable = true
     package var isAutoDelete = false
-    /// Each is `name=value`.
+    /// The queue's optional arguments, each written as `name=value`.
     package var arguments: [String] = []
 
     /// A durable queue of the default type, without arguments.

@@ -9,13 +9,13 @@ struct PaneGrid {
     /// them.
     private static let leastRows = 9
 
-    /// The box of each pane. The top boxes begin at row 0.
+    /// The box of each pane. Rows are counted from the top of the grid, not of the screen.
     private(set) var areas: [QueuePane: Rect] = [:]
     /// The total height of the grid.
     private(set) var rows = 0
 
-    /// Packs the panes into bands, gives each band its height, and then places the panes. Fails if `size` is too small
-    /// for all of them.
+    /// Packs the panes side by side into horizontal bands, gives each band its height, and then places the panes. Fails
+    /// if `size` is too small for all of them.
     init?(_ state: any PanelContext, in size: Size) {
         guard size.rows > Self.leastRows else { return nil }
         let bands = Self.bands(state, width: size.columns)
@@ -45,7 +45,7 @@ struct PaneGrid {
     /// A row of panes that stand side by side.
     private struct Band {
         var panes: [(pane: QueuePane, width: Int)] = []
-        /// The rows of its tallest box.
+        /// The height that the band's tallest pane needs, including its border.
         var rows = 0
 
         var width: Int { panes.reduce(0) { $0 + $1.width } }

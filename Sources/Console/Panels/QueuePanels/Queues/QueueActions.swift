@@ -47,7 +47,7 @@ extension Action {
 
 }
 
-/// What `p` and ctrl-d do to a queue.
+/// The two actions that destroy a queue's messages.
 private enum QueueChange: String {
     case purge, delete
 
@@ -102,7 +102,7 @@ extension PanelContext {
         let extraSentences = heldBackSentences + refusalSentences
 
         let ids = eligibleQueues.map(\.id)
-        let typingReason = reasonToType(before: eligibleQueues, totals)
+        let typingReason = reasonForTypedConfirmation(of: eligibleQueues, totals)
         let withoutCopies = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
             age in ["\(loss) (as listed \(age) ago)."] + extraSentences
         }
@@ -118,7 +118,7 @@ extension PanelContext {
     }
 
     /// Why the user must type to confirm a change of these queues; nil if a key press is enough.
-    private func reasonToType(before queues: [QueueInfo], _ totals: MessageTotals) -> String? {
+    private func reasonForTypedConfirmation(of queues: [QueueInfo], _ totals: MessageTotals) -> String? {
         if totals.uncountedQueues > 0 { return "No message count for \(totals.uncountedQueues.counting("queue"))" }
         if totals.ready &+ totals.unacked &+ totals.heldBack > BlastRadius.typedNameLimit { return "Many messages" }
         // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed

@@ -27,6 +27,8 @@ extension QueuePoint {
     /// Reads one of the rates. RabbitMQ omits the rate of an event that never happened, so a missing rate counts as 0
     /// if any other rate is reported.
     fileprivate func rate(_ path: KeyPath<QueuePoint, Double?>) -> Double? {
-        self[keyPath: path] ?? (publish == nil && deliver == nil && ack == nil ? nil : 0)
+        if let rate = self[keyPath: path] { return rate }
+        let hasAnyRate = publish != nil || deliver != nil || ack != nil
+        return hasAnyRate ? 0 : nil
     }
 }

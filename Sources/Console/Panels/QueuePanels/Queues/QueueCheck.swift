@@ -20,7 +20,8 @@ struct QueueCheck: Sendable {
             }
             let reasons = queues.map { refusal($0, state) }
             let anyQueuePasses = reasons.contains(nil)
-            return anyQueuePasses ? nil : reasons.first ?? nil
+            guard !anyQueuePasses, let firstReason = reasons.first else { return nil }
+            return firstReason
         }
     }
 
@@ -42,7 +43,8 @@ struct QueueCheck: Sendable {
         let downNodes = nodes.filter { $0.running == false || $0.beingDrained == true }.map(\.name)
         let members = Set(queue.members ?? [])
         let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
-        return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil
+        guard isMinority || queue.state == "minority" else { return nil }
+        return "the queue is unavailable: most of its members are down"
     }
 
     static let reachable = QueueCheck { queue, state in

@@ -18,14 +18,13 @@ enum QueueDetailView {
 
         init(_ row: QueueRow, _ state: any PanelContext) {
             let whole = Rect(state.panelSize)
-            sentence =
-                state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
-                ?? RowDescription(row)
+            let errorSentence = state.problem.map { RowDescription(text: $0, role: .critical) }
+            sentence = errorSentence ?? state.targetWords ?? RowDescription(row)
             // A narrow box keeps two lines for the sentence, so that the boxes do not move when the sentence changes.
             let minSentenceRows = whole.columns < 120 ? 2 : 1
             let sentenceRows = max(minSentenceRows, sentence.lines(width: whole.columns - 4, limit: 2).count)
-            // The border takes two rows, the figures and the traits one each. A short screen gets only one row for the
-            // sentence, and a very short one only the figures.
+            // The summary box has two rows of border, one of figures and one of traits, plus the sentence. On a short
+            // screen the sentence gets a single row. On a very short one, only the figures are shown.
             let summaryRows =
                 switch whole.rows {
                 case 14...: 4 + sentenceRows
@@ -34,10 +33,13 @@ enum QueueDetailView {
                 }
             summary = whole.top(summaryRows)
             let belowSummary = whole.below(summary.rows)
-            // If there is room for charts, they get a third of the rest, or all that a grid of the panes leaves free.
-            let minChartRows = whole.rows >= 18 ? max(5, belowSummary.rows / 3) : 0
-            grid = minChartRows == 0 ? nil : PaneGrid(state, in: belowSummary.below(minChartRows).size)
-            charts = belowSummary.top(grid.map { belowSummary.rows - $0.rows } ?? minChartRows)
+            // The charts get a third of the remaining rows. If the panes fit in a grid, they get all that it leaves
+            // free.
+            let hasRoomForCharts = whole.rows >= 18
+            let minChartRows = hasRoomForCharts ? max(5, belowSummary.rows / 3) : 0
+            grid = hasRoomForCharts ? PaneGrid(state, in: belowSummary.below(minChartRows).size) : nil
+            let rowsLeftByGrid = grid.map { belowSummary.rows - $0.rows }
+            charts = belowSummary.top(rowsLeftByGrid ?? minChartRows)
             panes = belowSummary.below(charts.rows)
         }
 
@@ -66,7 +68,8 @@ enum QueueDetailView {
         drawPanes(layout, state, &canvas)
     }
 
-    /// Draws the traits that fit on the second row.
+    /// Draws short facts about the queue, such as its vhost and type, on the second row. Any that do not fit are
+    /// skipped.
     private static func drawTraits(_ traits: [String], _ canvas: inout Canvas) {
         var pen = 0
         for text in traits
@@ -102,7 +105,7 @@ enum QueueDetailView {
         if let members = queue.members, members.count > 1 {
             traits.append("members \(Figures.count(queue.online?.count))/\(members.count)")
         }
-        let policies = SettingsInForce.policies(of: queue)
+        let policies = SettingsInForce.policyNames(of: queue)
         if !policies.isEmpty { traits.append(policies) }
         return traits
     }
@@ -129,7 +132,10 @@ enum QueueDetailView {
 
     /// How many lines of the active pane are on the screen.
     static func paneRows(_ state: any PanelContext) -> Int {
-        max(1, (state.targetRow.map { Layout($0, state).box(of: state.queuePane).rows } ?? 0) - 2)
+        guard let row = state.targetRow else { return 1 }
+        let box = Layout(row, state).box(of: state.queuePane)
+        let borderRows = 2
+        return max(1, box.rows - borderRows)
     }
 
     /// Draws the box that the panes share, with their titles as tabs in its border. A narrow box shows only the title
@@ -140,7 +146,9 @@ enum QueueDetailView {
         var tabs: [Phrase] = QueuePane.allCases.map {
             $0 == state.queuePane ? ("[\($0.title(state))]", .title) : ($0.title(state), .dim)
         }
+        // The ends of the border take four columns, and each tab has a space on either side.
         let neededWidth = tabs.reduce(4) { $0 + TextWidth.of($1.text) + 2 }
+        // The inactive tabs are the dimmed ones.
         if neededWidth > area.columns { tabs.removeAll { $0.role == .dim } }
         canvas.putInBorder(tabs, column: 2, row: area.row, of: area)
     }
@@ -157,7 +165,7 @@ enum QueueDetailView {
             let row = Rect(column: area.column, row: area.row + offset, columns: area.columns, rows: 1)
             let hiddenCount = lines.count - top - area.rows
             let hasCursor = isActive && cursor.line == top + offset
-            // The last row counts the lines that do not fit, including the one that it replaces.
+            // If lines remain below the box, the last row says how many. That hides one more line, hence the + 1.
             if offset == area.rows - 1, hiddenCount > 0, !hasCursor {
                 canvas.put("… and \(hiddenCount + 1) more", .dim, column: area.column + 2, row: row.row)
                 continue

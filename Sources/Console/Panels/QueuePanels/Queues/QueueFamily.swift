@@ -48,7 +48,8 @@ struct QueueFamily: Sendable {
             var row = remainingRow
             row.item = QueueRow(remainingRow.item.queue, context, family: family)
             // A problem of a folded queue must not be hidden.
-            if let worstSeverity = ([remainingRow.item] + family.members).map(\.severity).max(), worstSeverity > .info {
+            let queuesInRow = [remainingRow.item] + family.members
+            if let worstSeverity = queuesInRow.map(\.severity).max(), worstSeverity > .info {
                 row.role = worstSeverity.role
             }
             return row
@@ -73,15 +74,17 @@ struct QueueFamily: Sendable {
 }
 
 extension Column<QueueRow> {
-    /// A column with the total ready messages of the folded queues that `members` returns. The total is unknown if any
-    /// of them has no count. The cell is empty without such queues, and takes the colour of their worst problem.
+    /// A column that adds up the ready messages of a row's retry or dead-letter queues, which `members` returns. The
+    /// total is unknown if any of them has no count. The cell takes the colour of their worst problem, and is empty if
+    /// the row has no such queues.
     static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
         let ready: Read<Int?> = { row in
             guard let queues = members(row), !queues.isEmpty else { return nil }
             let counts = queues.compactMap(\.queue.messagesReady)
             return counts.count == queues.count ? counts.saturatedSum : nil
         }
-        return count(title, 5, 0, meaning, ready).dimmedIfZero
+        let width = 5
+        return count(title, width, 0, meaning, ready).dimmedIfZero
             .written { row in members(row)?.isEmpty == false ? Figures.count(ready(row)) : "" }
             .styled { row in members(row)?.filter(\.isProblem).map(\.severity).max()?.role }
             .hiddenIfEmpty

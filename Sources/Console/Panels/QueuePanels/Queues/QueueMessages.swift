@@ -36,7 +36,9 @@ struct QueueMessages {
     /// Adds a line with a right-aligned count and a note. The line is dimmed if the count is 0 or unknown.
     private mutating func add(_ label: String, count: Int?, _ note: String, _ role: ThemeRole = .text) {
         let figure = TextWidth.padLeft(count.map(\.grouped) ?? Figures.notProvided, 7)
-        add(label, note.isEmpty ? figure : "\(figure)  \(note)", (count ?? 0) == 0 ? .dim : role)
+        let text = note.isEmpty ? figure : "\(figure)  \(note)"
+        let isZeroOrUnknown = (count ?? 0) == 0
+        add(label, text, isZeroOrUnknown ? .dim : role)
     }
 
     private mutating func add(_ label: String, _ text: String, _ role: ThemeRole = .text) {
@@ -60,7 +62,8 @@ struct QueueMessages {
         guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
             let (minDelay, maxDelay) = both(Int(match.2), Int(match.3))
         else { return retry }
-        let times = (minDelay == maxDelay ? [minDelay] : [minDelay, maxDelay]).map { Figures.age(.milliseconds($0)) }
+        let delays = minDelay == maxDelay ? [minDelay] : [minDelay, maxDelay]
+        let times = delays.map { Figures.age(.milliseconds($0)) }
         let triggers = [
             "all": "every return", "failed": "a failed delivery", "returned": "a return that is not a failure",
         ]
@@ -118,7 +121,7 @@ extension QueueInfo {
         return QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange"
     }
 
-    /// How many of its members are down; nil if it has none, or the broker does not say.
+    /// How many of the queue's members are down; nil if it is not replicated, or the broker does not say.
     var membersDown: Int? {
         guard let members = self.members, let online = self.online else { return nil }
         return Set(members).subtracting(online).count

@@ -33,7 +33,7 @@ extension Mutation {
         return restore
     }
 
-    /// The purge whose confirmation offers to keep the messages in a copy.
+    /// Purges a queue. Unless `copy` is nil, the confirmation offers to save the messages to that file first.
     package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
         purgeQueue(id).offeringCopy(copy) { $0.purge(inPlaceOf: $1) }
     }

@@ -6,7 +6,7 @@ import WarrenPanelKit
 
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {
-    /// The change of the ready messages per second over the last minute; nil until enough samples are there.
+    /// How fast the number of ready messages has changed over the last minute, per second; nil with too few samples.
     let netRate: Double?
     /// The seconds until the queue is empty or, if ``netRate`` is positive, until it reaches its length limit. Nil
     /// without a steady trend.
@@ -43,10 +43,12 @@ package struct QueueOutlook: Sendable {
     /// The sort key for the outlook. Full queues rank highest, then those that fill soonest, then those that take
     /// longest to drain.
     var urgency: Double? {
-        // A forecast is at most `horizon` seconds, so its multiples keep the three groups apart.
-        if isFull { return 3 * Headroom.horizon }
+        // No forecast exceeds the horizon, so a draining queue scores up to one horizon, a filling one between one and
+        // two, and a full one three.
+        let horizon = Headroom.horizon
+        if isFull { return 3 * horizon }
         guard let seconds else { return nil }
-        return isGrowing ? 2 * Headroom.horizon - seconds : seconds
+        return isGrowing ? 2 * horizon - seconds : seconds
     }
 }
 
@@ -55,8 +57,8 @@ extension QueueRow {
 
     package var outlookRole: ThemeRole { isProblem ? severity.role : .dim }
 
-    /// Returns the source of the queue's sparkline: a function that takes a number of values, and samples the ready
-    /// messages of the minute before `end` into that many.
+    /// Returns the function that supplies the queue's sparkline. Given a count, it returns that many samples of the
+    /// ready messages during the minute before `end`.
     package func trend(endingAt end: Duration) -> (Int) -> [Double?] {
         { [points] in TimeSeries.buckets(points, time: \.time, value: \.ready, end: end, count: $0) }
     }

@@ -7,7 +7,8 @@ import WarrenPanelKit
 /// time. With many queues, the monitor builds the page itself from the message counts of all queues
 /// (``CountedQueues``).
 struct QueuePager: ListArranger {
-    /// The first sort keys are these fields, in this order. The cases of ``QueueHistorySort`` follow.
+    /// The fields by which the broker can sort. They come first in the list of sort keys, so a `ListOrder.key` beyond
+    /// them is a ``QueueHistorySort``, which the console applies itself.
     private static let fields = Array(QueueSortField.allCases)
 
     let sendsFilter = true
@@ -22,7 +23,7 @@ struct QueuePager: ListArranger {
         return brokerKeys + localKeys
     }
 
-    /// The order that the user chose: one that the console applies itself, or else the one requested from the broker.
+    /// The sort order that the user chose, whether the console applies it or the broker does.
     func wantedOrder(_ state: any PanelContext) -> ListOrder? {
         localOrder(state.queues.order) ?? order(of: state.pageRequest)
     }
@@ -63,7 +64,8 @@ struct QueuePager: ListArranger {
         // If all queues fit on one page, fetch them unfiltered and filter locally, so that the diagnosis can use the
         // same response.
         let fitsPage = (state.monitor.overview.value?.objectTotals.queues ?? .max) <= state.pageRequest.pageSize
-        Filter<QueueInfo>(unchecked: fitsPage ? "" : state.list.filter).apply(to: &request)
+        let filterForBroker = fitsPage ? "" : state.list.filter
+        Filter<QueueInfo>(unchecked: filterForBroker).apply(to: &request)
         return request
     }
 
@@ -81,9 +83,11 @@ struct QueuePager: ListArranger {
     }
 
     func isFiltered(_ monitor: MonitorState) -> Bool {
-        // A list built from counts is treated as filtered too, because it may lack a queue that was declared in the
-        // last few seconds.
-        !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
+        let hasNameFilter = !monitor.listedQueues.nameFilter.isEmpty
+        // A list that is built from message counts may lack a queue that was declared in the last few seconds, so it is
+        // treated as filtered too.
+        let isBuiltFromCounts = monitor.counted != nil
+        return hasNameFilter || isBuiltFromCounts
     }
 
     /// The totals over all pages, taken from the counts of all queues. Nil if those totals do not describe the list,
@@ -127,7 +131,7 @@ struct QueuePager: ListArranger {
         String, ThemeRole
     )] {
         if scope.isWhole {
-            // A filter that is applied here leaves fewer queues than the broker has returned.
+            // If the console applies the filter itself, the broker's count is too high, so count the rows instead.
             let count = filtersLocally(state) ? state.list.rows.count : scope.filtered
             return [(state.list.panel.count(count, of: scope.total), .title)]
         }
@@ -188,7 +192,7 @@ extension Filter<QueueInfo> {
         onlyText.map { "\($0.isInverse ? "without" : "with") \"\($0.text)\"" } ?? "filter \(text)"
     }
 
-    /// Sets the part of the filter that the broker can apply itself.
+    /// Puts the part of the filter that the broker can apply into `request`, and goes back to the first page.
     package func apply(to request: inout QueuePageRequest) {
         let part = serverPart
         request.page = 1

@@ -9,7 +9,7 @@ import WarrenTerminal
 package enum QueuePane: String, CaseIterable, Sendable {
     case consumers, bindings, members, settings, messages, path
 
-    /// Its title with the number of its items.
+    /// The pane's title with the number of its items, such as "CONSUMERS 3".
     package func title(_ state: any PanelContext) -> String {
         let count: Int? =
             switch self {
@@ -23,10 +23,10 @@ package enum QueuePane: String, CaseIterable, Sendable {
         return rawValue.uppercased() + (count.map { " \($0.grouped)" } ?? "")
     }
 
-    /// The index of the first line that may have a link, which is below the column headings if there are any.
+    /// The index of the pane's first line that the user can select. It is 1 if the pane begins with column headings.
     var firstLine: Int { self == .consumers || self == .members ? 1 : 0 }
 
-    /// Its lines as the screen shows them.
+    /// The pane's lines, wrapped to the width inside the panel's border.
     package func detail(_ state: any PanelContext) -> ObjectDetail {
         ObjectDetail(lines: Self.lines(self, state)).wrapped(to: state.panelSize.columns - 4)
     }

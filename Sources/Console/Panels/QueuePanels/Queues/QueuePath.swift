@@ -13,8 +13,7 @@ struct QueuePath: Sendable {
     static let interval = Duration.seconds(60)
     fileprivate static let maxDepth = 4
     fileprivate static let maxBranches = 12
-    /// The maximum number of branches that are shown at each level after the first. The first level shows
-    /// `maxBranches`.
+    /// The path is drawn as a tree. Its first level shows up to `maxBranches` branches, and deeper levels this many.
     private static let maxNestedBranches = 3
 
     private static func branchLimit(atDepth depth: Int) -> Int { depth == 0 ? maxBranches : maxNestedBranches }
@@ -58,7 +57,7 @@ struct QueuePath: Sendable {
     private mutating func addForwarders(consuming name: String) {
         let consumingForwarders = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
         for forwarder in consumingForwarders.prefix(Self.maxBranches) {
-            addForwarder("→", forwarder, "to", forwarder.destination, depth: 0)
+            addForwarder(forwarder, arrow: "→", preposition: "to", otherEnd: forwarder.destination, depth: 0)
         }
     }
 
@@ -73,19 +72,20 @@ struct QueuePath: Sendable {
                 ObjectDetail.Link(opens: isQueue ? .queue(id) : .exchange(id))))
     }
 
-    /// Adds a line such as "→ shovel backup, to …". `end` is the forwarder's other end, and `direction` is the word
-    /// before it. The line links to that end if it is on this broker.
+    /// Adds a line for a shovel or a federation link, such as "→ shovel backup, to …". The line links to the other end
+    /// if that is on this broker.
     private mutating func addForwarder(
-        _ arrow: String, _ forwarder: Forwarder, _ direction: String, _ end: Forwarder.End?, depth: Int
+        _ forwarder: Forwarder, arrow: String, preposition: String, otherEnd end: Forwarder.End?, depth: Int
     ) {
         let name = (forwarder.kind == .shovel ? "shovel " : "federation upstream ") + forwarder.id.name
-        let state = forwarder.isConnected == false ? ", not running" : ""
+        let isStopped = forwarder.isConnected == false
+        let state = isStopped ? ", not running" : ""
         let link = end.flatMap { end -> ObjectDetail.Link? in
             guard end.isLocal else { return nil }
             return ObjectDetail.Link(opens: end.isQueue ? .queue(end.id) : .exchange(end.id))
         }
-        let text = "\(arrow) \(name), \(direction) \(end?.title ?? "an unknown end")\(state)"
-        lines.append(.row(String(repeating: "  ", count: depth) + text, state.isEmpty ? .text : .warning, link))
+        let text = "\(arrow) \(name), \(preposition) \(end?.title ?? "an unknown end")\(state)"
+        lines.append(.row(String(repeating: "  ", count: depth) + text, isStopped ? .warning : .text, link))
     }
 
     /// How long messages wait in a queue until they expire, such as ", after 30s"; empty if it has no message TTL.
@@ -137,7 +137,7 @@ struct QueuePath: Sendable {
             $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
         }
         for forwarder in publishingForwarders.prefix(Self.maxBranches) {
-            addForwarder("←", forwarder, "from", forwarder.source, depth: depth)
+            addForwarder(forwarder, arrow: "←", preposition: "from", otherEnd: forwarder.source, depth: depth)
         }
     }
 
@@ -160,9 +160,9 @@ struct QueuePath: Sendable {
         }
         for target in targets.prefix(Self.branchLimit(atDepth: depth)) {
             let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
-            addLine(
-                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? ttlSuffix(in: name) : "")", depth: depth,
-                opens: target, isQueue: true)
+            // For a queue further along the path, also say how long the dead letters wait in it.
+            let delay = depth > 0 ? ttlSuffix(in: name) : ""
+            addLine("→ dead letters \(verb) to \(target)\(through)\(delay)", depth: depth, opens: target, isQueue: true)
             if depth < Self.maxDepth, !ancestors.contains(target) {
                 addDeadLetterRoutes(of: target, depth: depth + 1, ancestors: ancestors + [target])
             }

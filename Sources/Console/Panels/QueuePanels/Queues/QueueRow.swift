@@ -6,7 +6,7 @@ package import WarrenPanelKit
 
 /// A queue together with the problems that the diagnosis found in it.
 ///
-/// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
+/// This is a class, so that sorting and filtering the rows does not copy each queue's many figures.
 package final class QueueRow: Sendable {
     package let id: QueueID
     /// The queue as the broker reports it.
@@ -15,7 +15,7 @@ package final class QueueRow: Sendable {
     package let unackedLimit: UnackedLimit?
     /// Its problems that are not muted, with causes before their effects.
     package let problems: [Problem]
-    /// What the diagnosis takes the queue to be for, such as work or dead letters.
+    /// The queue's purpose as the diagnosis has inferred it, such as work or dead letters.
     package let purpose: QueueRole
     /// The traffic that the broker's counters miss; nil if none is known.
     package let uncounted: UncountedTraffic?
@@ -64,14 +64,14 @@ package final class QueueRow: Sendable {
         problems.contains { $0.severity > .info && kinds.contains($0.kind) }
     }
 
-    /// The messages that come in and go out per second; nil if they are not known, or not counted.
+    /// The messages published to the queue per second; nil if that is unknown.
     package var inRate: Double? { rate(queue.rate(\.publish), adding: uncounted?.incoming) }
     package var outRate: Double? { rate(queue.rate(\.deliverGet), adding: uncounted?.outgoing) }
     /// The acks per second. Acks of uncounted deliveries cannot be measured, so they count as an unknown rate.
     var ackRate: Double? { rate(queue.rate(\.ack), adding: uncounted?.outgoing.map { _ in .unknown }) }
 
-    /// Adds the traffic that the broker does not count to the rate that it reports. If that traffic is unknown, a
-    /// reported 0 becomes nil, because the queue may not be idle.
+    /// The total of the rate that the broker reports and the traffic that its counters miss. If there is such traffic
+    /// but its rate is unknown, a reported 0 becomes nil, because the queue may not be idle.
     private func rate(_ counted: Double?, adding uncountedRate: UncountedTraffic.Rate?) -> Double? {
         switch uncountedRate {
         case nil: counted
@@ -80,7 +80,7 @@ package final class QueueRow: Sendable {
         }
     }
 
-    /// Its type in one word; a mirrored queue is a classic one with mirrors.
+    /// The queue's type in one word. A classic queue with mirrors is shown as "mirrored".
     var typeWord: String? {
         if queue.type == .mqttQoS0 { return "MQTT" }
         return queue.shownType?.rawValue
@@ -155,7 +155,7 @@ extension QueueInfo {
     package var shownType: QueueType? { self.mirrors?.isEmpty == false ? .mirrored : self.type }
 
     /// A stream's message count as text. RabbitMQ also counts each stored offset as a message, so its count is only an
-    /// upper bound. RabbitMQ is recognised by the stream having members.
+    /// upper bound. Only RabbitMQ's streams have `members`.
     func streamCount(_ count: Int) -> String {
         let isUpperBound = self.members != nil && count != 0
         return (isUpperBound ? "up to " : "") + Figures.messages(count)

@@ -12,7 +12,7 @@ private struct QueueColumn {
     let plain: Column<QueueInfo>
     /// The field by which the broker sorts the column.
     let sortField: QueueSortField?
-    /// The key by which the console sorts the column, if it needs the queue's history.
+    /// The key by which the console sorts a column that is computed from the queue's history; nil for other columns.
     let historySort: QueueHistorySort?
     /// The column as the list shows it: `plain`, plus the warning marks and colours for the queue's problems.
     let shown: Column<QueueRow>
@@ -31,7 +31,7 @@ private struct QueueColumn {
 
     /// A column that needs the queue's history, so that neither the broker nor the monitor can sort or filter by it.
     init(ofRow shown: Column<QueueRow>, by historySort: QueueHistorySort? = nil) {
-        // A hidden placeholder that has no value.
+        // The value cannot be derived from a `QueueInfo`, so `plain` is a hidden column without a value.
         plain = .searched { _ in nil }
         sortField = nil
         self.historySort = historySort
@@ -49,7 +49,7 @@ enum QueueRows {
             .name("NAME", 10, "the queue's name") { $0.name }
                 .field("name", "the queue's full name").searched.wider((70, 16)).keptWhole, by: .name),
         .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
-        // The listing adds its own searched vhost column to the rows, so only the plain form searches the vhost.
+        // Lets a filter's text match the vhost of a plain `QueueInfo`. Rows get such a column from `Listing` instead.
         .init(.searched { $0.vhost }) { _ in .searched { _ in nil } },
         .init(
             .text("TYPE", 8, 7, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
@@ -180,7 +180,7 @@ enum QueueRows {
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
         let rows = queues.map { queue in
             var queue = queue
-            // Only the detail of the selected queue has consumers.
+            // The broker's list has no consumers, so add those that were fetched separately for the selected queue.
             if let consumers, queue.id == selectedID { queue.consumerDetails = consumers }
             let row = QueueRow(queue, context)
             // The row has no description, because the listing makes one for the selected queue only.
@@ -188,7 +188,8 @@ enum QueueRows {
                 .queue(queue.id), row, showsVhost: showsVhost, role: row.isProblem ? row.severity.role : .dim,
                 isUrgent: row.severity == .critical || row.isStalled || row.overflows)
         }
-        return state.panel == .queues && state[QueuesPanel.self].isFolded ? QueueFamily.fold(rows, context) : rows
+        let isFolded = state.panel == .queues && state[QueuesPanel.self].isFolded
+        return isFolded ? QueueFamily.fold(rows, context) : rows
     }
 
     // MARK: Cells
@@ -255,7 +256,7 @@ enum QueueRows {
 }
 
 extension RelatedObjects {
-    /// The loaded queues that pass a test, as the only table; no table if no queue passes.
+    /// A single table of the loaded queues for which `passes` is true. The result is empty if there are none.
     package static func queues(
         _ title: String, _ state: any PanelContext, where passes: (QueueInfo) -> Bool = { _ in true }
     )

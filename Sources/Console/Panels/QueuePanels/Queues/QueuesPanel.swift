@@ -21,12 +21,11 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         totals: QueueRows.totals, export: QueueRows.export, words: queueWords,
         rows: QueueRows.rows)
 
-    /// The running move of messages.
     package var move: MoveUnderWay?
     /// Whether retry and dead-letter queues are shown in the row of their work queue.
     var isFolded = false
-    /// The ``QueuePath`` of the queue in the detail view, and when it was requested. `lines` is nil until the response
-    /// arrives.
+    /// Where the open queue's messages come from and go to (``QueuePath``), and when that was requested. `lines` is nil
+    /// until the response arrives.
     var path: (queue: QueueID, askedAt: Duration, lines: Result<[ObjectDetail.Line], EndpointError>?)?
     /// The queue whose detail was last requested.
     private var requestedQueue: QueueID?
@@ -87,9 +86,9 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
 
     /// Requests the path of the open queue once the queue itself has arrived, and again from time to time.
     private mutating func readPath(_ state: any PanelContext) -> [PanelEffect] {
-        guard state.panel == .queues, let id = state.list.opened?.id, state.monitor.queue.value?.id == id,
-            !state.showsPast, state.canReadPaths
-        else { return [] }
+        guard state.panel == .queues, let id = state.list.opened?.id else { return [] }
+        let hasQueueArrived = state.monitor.queue.value?.id == id
+        guard hasQueueArrived, !state.showsPast, state.canReadPaths else { return [] }
         if let path, path.queue == id, state.now - path.askedAt <= QueuePath.interval { return [] }
         // The old lines of the same queue stay on the screen until the new ones arrive.
         let oldLines = path?.queue == id ? path?.lines : nil
@@ -107,7 +106,8 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     }
 }
 
-/// The description of the selected queue. A note on missing Prometheus counts replaces its second sentence.
+/// The description of the selected queue. If Prometheus does not provide all message counts, its second sentence says
+/// so.
 private func queueWords(_ state: any PanelContext) -> RowDescription? {
     var words = state.targetWords
     if let missingCountsNote = state.monitor.counted?.missingCountsNote { words?.more = missingCountsNote }

@@ -102,7 +102,6 @@ extension Precondition {
 }
 
 extension Mutation {
-    /// Adds a member of a quorum queue on a node.
     static func addReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
@@ -116,7 +115,6 @@ extension Mutation {
             }, evidence: .member(of: id, node: node, exists: true))
     }
 
-    /// Removes the member on a node.
     static func removeReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
@@ -126,9 +124,9 @@ extension Mutation {
             logged: ["node": .string(node)],
             refusal: { state in
                 // Other members may have gone down since the form was opened.
-                guard let queue = state.knownQueue, !state.removableMembers(of: queue).contains(node) else {
-                    return nil
-                }
+                guard let queue = state.knownQueue else { return nil }
+                let isStillRemovable = state.removableMembers(of: queue).contains(node)
+                if isStillRemovable { return nil }
                 return "remove member: \(node) must stay, too few other members are up"
             },
             perform: { context throws(EndpointError) in

@@ -7,8 +7,8 @@ import WarrenPanelKit
 extension RowDescription {
     static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."
 
-    /// Describes a queue's problems if it has any, otherwise its purpose, and otherwise its figures. `replicas` are the
-    /// reports of its members.
+    /// Describes a queue by its problems, or else by a harmless reason why its messages wait, or else by its figures.
+    /// `replicas` are the Raft states that its members report.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {
         guard !row.isPurgePending else {
             self.init(text: "\(row.id.name): purged; the broker has not reported the new count yet.", role: .text)
@@ -16,12 +16,14 @@ extension RowDescription {
         }
         let lags = MemberLag.all(replicas)
         let lagSentence = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
-        let mainSentence = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
+        let mainSentence = row.problems.first.map { $0.summary + "." } ?? Self.harmlessReasonForBacklog(row)
+        let secondProblem = row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }
+        let isHealthyWorkQueue = row.purpose == .work && mainSentence == nil
         // Only the first of these that applies is shown, so they are listed by importance.
         let extraSentences = [
-            row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lagSentence,
+            secondProblem, lagSentence,
             row.problems.first?.cause.outlook, Self.uncountedTrafficNote(row),
-            row.purpose == .work && mainSentence == nil ? Self.trend(row) : nil,
+            isHealthyWorkQueue ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
         ]
         let role: ThemeRole =
@@ -40,7 +42,7 @@ extension RowDescription {
     }
 
     /// Why messages wait although nothing is wrong; nil if there is no such reason.
-    private static func purpose(_ row: QueueRow) -> String? {
+    private static func harmlessReasonForBacklog(_ row: QueueRow) -> String? {
         let queue = row.queue
         let rules = QueueRules(row.queue)
         switch row.purpose {
@@ -59,7 +61,8 @@ extension RowDescription {
         }
     }
 
-    /// Says which of the queue's rates miss traffic that the broker does not count; nil if neither does.
+    /// Warns that the in or out rate is incomplete, because the broker does not count some traffic; nil if both are
+    /// complete.
     private static func uncountedTrafficNote(_ row: QueueRow) -> String? {
         let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
         let directions = rates.filter { $0.rate == .unknown }.map(\.name)

@@ -39,13 +39,14 @@ extension PanelContext {
         return list.rows.dropFirst(list.top(height: height)).prefix(height).map(\.ref.id)
     }
 
-    /// Returns the newer of the queue's row in the list and the response for that single queue. The response also wins
-    /// if the row is missing or has only message counts.
+    /// The latest data on a queue, which comes either from its row in the list or from the request for that queue
+    /// alone. The row is preferred only if it is newer and has full statistics.
     private func latestInfo(of id: QueueID) -> QueueInfo? {
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else {
+            if let row { return row.queue }
             // The overview also shows queues that the list has filtered out, or has on another page.
-            guard row == nil, panel == .overview else { return row?.queue }
+            guard panel == .overview else { return nil }
             return queues.loaded.first { $0.ref.id == id }?.queue ?? monitor.counted?.offPage.first { $0.id == id }
         }
         if monitor.hasOnlyCounts(of: id) { return detail }
@@ -75,8 +76,8 @@ extension PanelContext {
         guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
         let loadedByID = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
         let troubledEntries = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
+        guard !counted.counts.entries.isEmpty else { return nil }
         // A queue that has not been read in full is built from its counts.
-        return counted.counts.entries.isEmpty
-            ? nil : Page(whole: troubledEntries.map { loadedByID[$0.id] ?? QueueInfo($0) })
+        return Page(whole: troubledEntries.map { loadedByID[$0.id] ?? QueueInfo($0) })
     }
 }

@@ -18,13 +18,13 @@ struct SettingsInForce {
         var flaw: String?
     }
 
-    /// The settings of a queue, with the policies of its vhost as far as they are known.
+    /// `policies` are those of the queue's vhost; empty if they have not been loaded.
     init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
         let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
         addTable(of: entries)
-        if queue.effectivePolicyDefinition == nil, !Self.policies(of: queue).isEmpty {
+        if queue.effectivePolicyDefinition == nil, !Self.policyNames(of: queue).isEmpty {
             lines.append(
-                .row("\(Self.policies(of: queue)): the broker does not report the resulting settings", .dim, nil))
+                .row("\(Self.policyNames(of: queue)): the broker does not report the resulting settings", .dim, nil))
         }
         addUnappliedPolicies(policies, matching: queue)
     }
@@ -86,14 +86,14 @@ struct SettingsInForce {
         [QueueType.classic, .quorum, .stream].contains { PolicyTable.rabbitMQ4.type($0, lacks: name) }
     }
 
-    /// An entry for each setting that the policies give the queue. Its origin is the policy that has this value, or the
-    /// names of all the queue's policies if neither is known to have it.
+    /// An entry for each setting that the queue gets from its policy or its operator policy. The entry names the one
+    /// that supplies the value, or both if that is not known.
     private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
         let regularPolicy = policies.first { !$0.isOperator && $0.applies(to: queue) }
         let operatorPolicy = policies.first { $0.isOperator && $0.applies(to: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
             let policyValue = regularPolicy?.definition[name]
-            var origin = Self.policies(of: queue)
+            var origin = Self.policyNames(of: queue)
             var ref = regularPolicy?.ref
             if let operatorPolicy, policyValue != value, operatorPolicy.definition[name] == value {
                 // The operator policy overrides the value of the other policy.
@@ -118,7 +118,8 @@ struct SettingsInForce {
             return "a \(type) queue ignores it"
         }
         if rules.source(of: setting) != source, let effective = rules[setting], effective != value {
-            return "the \(source == .policy ? "argument" : "policy")'s \(effective) takes precedence"
+            let winningSource = source == .policy ? "argument" : "policy"
+            return "the \(winningSource)'s \(effective) takes precedence"
         }
         switch setting {
         case "alternate-exchange": return "it only applies to exchanges"
@@ -135,8 +136,8 @@ struct SettingsInForce {
         }
     }
 
-    /// The names of the policies that apply to a queue.
-    static func policies(of queue: QueueInfo) -> String {
+    /// Names the policies that apply to a queue, such as "policy ttl, operator policy limits"; empty if there are none.
+    static func policyNames(of queue: QueueInfo) -> String {
         [queue.policy.map { "policy \($0)" }, queue.operatorPolicy.map { "operator policy \($0)" }]
             .compactMap { $0 }.joined(separator: ", ")
     }

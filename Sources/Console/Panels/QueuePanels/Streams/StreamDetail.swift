@@ -14,8 +14,9 @@ extension ObjectDetail {
         needsWholeWidth = true
         let queue = stream.queue
         head("STREAM")
-        // RabbitMQ, whose streams have members, counts each stored offset as a message.
-        let note = queue.members == nil ? "" : "  (with stored offsets)"
+        // Only RabbitMQ's streams have members, and RabbitMQ counts each stored offset as a message.
+        let isOnRabbitMQ = queue.members != nil
+        let note = isOnRabbitMQ ? "  (with stored offsets)" : ""
         add("messages", queue.messages.map { $0.grouped + note })
         addOffsets(stream, first, state)
         add("segments", stream.segments.map(\.grouped))
@@ -23,8 +24,8 @@ extension ObjectDetail {
         addMembers(stream)
         // Stream protocol readers also appear among the queue's consumers, with an unnamed channel. Skip those, so that
         // they are not listed twice.
-        addReaders(
-            stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
+        let otherConsumers = stream.readers == nil ? consumers : consumers?.filter { $0.channelDetails?.name != nil }
+        addReaders(stream.readers, others: otherConsumers)
         if let publishers = stream.publishers { addPublishers(publishers) }
         if stream.readers == nil, state.monitor.capabilities?.product == .rabbitMQ {
             lines.append(.row("Reader offsets require the rabbitmq_stream_management plugin.", .dim, nil))
@@ -53,7 +54,9 @@ extension ObjectDetail {
         case (.success(nil), _)?: add("first offset", "the stream sent no message", .warning)
         case (.failure(let error), _)?: add("first offset", error.message, .warning)
         case nil where (stream.queue.messages ?? 0) == 0: add("first offset", String?.none)
-        case nil: add("first offset", first == nil ? "\(state.keyName(of: .open)) reads it" : "reading …", .dim)
+        case nil:
+            let hasLookupStarted = first != nil
+            add("first offset", hasLookupStarted ? "reading …" : "\(state.keyName(of: .open)) reads it", .dim)
         }
         add("last committed offset", stream.lastOffset(first: offset))
     }
@@ -69,7 +72,11 @@ extension ObjectDetail {
             return .row(text, .text, connection.map { Link(opens: .connection($0)) })
         }
         // The reader that is furthest behind comes first. Readers with the same lag are sorted by title.
-        let sortedReaders = (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }
+        let sortedReaders = (readers ?? []).sorted { left, right in
+            let leftLag = left.lag ?? 0
+            let rightLag = right.lag ?? 0
+            return leftLag == rightLag ? left.title < right.title : leftLag > rightLag
+        }
         let readerRows = sortedReaders.map { reader in
             row(
                 reader.title, reader.offset, reader.lag, Self.title(reader.connection) + reader.waitingNote,

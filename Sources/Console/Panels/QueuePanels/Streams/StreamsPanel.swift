@@ -96,7 +96,7 @@ struct FirstOffset: Sendable {
     let stream: QueueID
     /// When to read it again; nil while a read is in progress.
     var dueAt: Duration?
-    /// The answer and its time; nil before the first one.
+    /// The result of the latest read, and when it arrived; nil until the first read has finished.
     private(set) var answer: (offset: Result<Int?, EndpointError>, at: Duration)?
 
     init(_ stream: QueueID) { self.stream = stream }

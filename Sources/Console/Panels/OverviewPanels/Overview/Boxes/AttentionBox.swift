@@ -10,9 +10,9 @@ import WarrenTerminal
 /// The overview's list of problems. Each root cause gets a line with its description, its age and the key that fixes
 /// it. Its effects are listed below it if there is room.
 struct AttentionBox: BoxView {
-    /// The line after the problems, which sums up notes, muted problems and what was not checked.
-    static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
-    /// The last line, which counts the audit's critical findings.
+    /// Identifies the line after the problems, which sums up notes, muted problems and what was not checked.
+    static let remarksLine = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
+    /// Identifies the last line, which counts the audit's critical findings.
     static let audit = ObjectRef(.audit, ObjectID(vhost: "", name: ""))
     /// An audit that is older than this is shown with its age.
     private static let oldAudit = Duration.seconds(90)
@@ -45,13 +45,13 @@ struct AttentionBox: BoxView {
 
     /// The selectable rows: the root causes, and then the dimmed lines below them.
     static func targets(_ state: any PanelContext) -> [ObjectRef] {
-        state.problems.causeRefs + lastLines(state)
+        state.problems.causeRefs + dimmedLines(state)
     }
 
-    /// The dimmed lines below the problems.
-    private static func lastLines(_ state: any PanelContext) -> [ObjectRef] {
+    /// Those of ``remarksLine`` and ``audit`` that are shown. They follow the problems.
+    private static func dimmedLines(_ state: any PanelContext) -> [ObjectRef] {
         var refs: [ObjectRef] = []
-        if hasRest(state) { refs.append(rest) }
+        if hasRemarksLine(state) { refs.append(remarksLine) }
         if auditText(state) != nil { refs.append(audit) }
         return refs
     }
@@ -64,11 +64,14 @@ struct AttentionBox: BoxView {
         return "audit\(time): \(count.counting("critical risk")) of losing messages"
     }
 
-    /// Whether the ``rest`` line is shown. It holds the ``remarks``, and the ``verdict`` if there are no problems.
-    private static func hasRest(_ state: any PanelContext) -> Bool {
+    /// Whether to show the line with the ``remarks``. If there are no problems, the same line says so.
+    private static func hasRemarksLine(_ state: any PanelContext) -> Bool {
         let problems = state.problems
-        // An empty list gives no all-clear while the endpoint has an error, because the data is then out of date.
-        guard !problems.causes.isEmpty else { return state.problem == nil }
+        if problems.causes.isEmpty {
+            // Do not say that there are no problems if the data is out of date.
+            let isDataCurrent = state.problem == nil
+            return isDataCurrent
+        }
         let verdict = problems.verdict
         return !verdict.muted.isEmpty || !verdict.notes.isEmpty || verdict.notChecked.contains { $0 != .notRead }
     }
@@ -76,7 +79,7 @@ struct AttentionBox: BoxView {
     var wantedRows: Int {
         let problemRows = lines.count * problemHeight
         let effectRows = lines.count { !$0.effects.isEmpty }
-        return endpointErrorLines.count + problemRows + effectRows + Self.lastLines(state).count
+        return endpointErrorLines.count + problemRows + effectRows + Self.dimmedLines(state).count
     }
     var targets: [ObjectRef] { Self.targets(state) }
 
@@ -85,7 +88,7 @@ struct AttentionBox: BoxView {
         guard wantedRows <= size.rows else {
             return rows(size, from: endpointErrorLines.count, height: problemHeight, selected: selected)
         }
-        // A problem with effects gets one more row for them. The `rest` and `audit` lines get one row each.
+        // A problem with effects gets one more row for them. The two dimmed lines get one row each.
         let slotHeights = lines.map { $0.effects.isEmpty ? problemHeight : problemHeight + 1 } + [1, 1]
         var row = endpointErrorLines.count
         return zip(targets, slotHeights).map { ref, rows in
@@ -94,12 +97,13 @@ struct AttentionBox: BoxView {
         }
     }
 
-    /// The border's note counts the problems that do not fit, and repeats the dimmed lines if they are out of view.
+    /// The border's note counts the problems that do not fit. It also shows the remarks and the audit's result if their
+    /// lines are out of view.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let visibleRefs = slots.map(\.ref)
-        let hiddenCount = lines.count - visibleRefs.count { $0 != Self.rest && $0 != Self.audit }
+        let hiddenCount = lines.count - visibleRefs.count { $0 != Self.remarksLine && $0 != Self.audit }
         var notes = hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : []
-        if !visibleRefs.contains(Self.rest) { notes += remarks }
+        if !visibleRefs.contains(Self.remarksLine) { notes += remarks }
         if !visibleRefs.contains(Self.audit), let auditText = Self.auditText(state) { notes.append(auditText) }
         return TitledBox(
             "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
@@ -110,7 +114,7 @@ struct AttentionBox: BoxView {
         for (row, line) in endpointErrorLines.enumerated() {
             canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
         }
-        if let slot = slots.first(where: { $0.ref == Self.rest }) {
+        if let slot = slots.first(where: { $0.ref == Self.remarksLine }) {
             canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
         }
         if let slot = slots.first(where: { $0.ref == Self.audit }), let auditText = Self.auditText(state) {
@@ -176,7 +180,7 @@ struct AttentionBox: BoxView {
         canvas.put([(parts.joined(separator: "; "), role)], column: start, row: summaryRow, end: end)
     }
 
-    /// The worst effect, and how many more there are.
+    /// A description of the problem's worst effect, followed by a text such as "2 more" if it has others.
     private static func effects(of line: Verdict.Line) -> [String] {
         guard let worst = line.effects.first(where: { $0.severity == line.severity }) ?? line.effects.first else {
             return []
@@ -213,6 +217,7 @@ struct AttentionBox: BoxView {
         let gaps = verdict.notChecked.filter { $0 != .notRead }
         var texts: [String] = []
         if !gaps.isEmpty {
+            // The reason is long, so it is added only if little else shares the line.
             let showsReason = gaps.count == 1 && verdict.muted.isEmpty
             let subjects = gaps.map { gap in showsReason ? "\(gap.subject) (\(gap.reason))" : gap.subject }
             texts.append("not checked: " + subjects.joined(separator: ", "))

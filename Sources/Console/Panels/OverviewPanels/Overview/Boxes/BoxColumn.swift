@@ -7,14 +7,14 @@ struct BoxColumn<Item> {
     private static var gap: Int { 2 }
     /// The width of one numeric column with its gap.
     private static var numberColumnWidth: Int { 7 }
-    /// The total width of the numeric columns that take priority over the vhost column.
+    /// The width that is reserved for the main numeric columns before the vhost column gets any room.
     private static var mainColumnsWidth: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
     private static var maxGrowth: Int { 20 }
 
     private let head: String
     private var width: Int
-    /// A narrow box keeps the columns with the lowest numbers.
+    /// If not all columns fit, those with the lowest `priority` values are kept.
     private let priority: Int
     private var alignsRight = false
     private var text: ((Item) -> Phrase)?
@@ -52,8 +52,8 @@ struct BoxColumn<Item> {
     ///   - items: One item for each row.
     ///   - allColumns: The columns that may follow the name.
     ///   - vhosts: The vhost of each item, or an empty array for no vhost column.
-    ///   - prefersWholeNames: Whether names may take the whole width except for one numeric column. Otherwise they are
-    ///     sure of only about half.
+    ///   - prefersWholeNames: If true, long names may displace all columns but one. If false, they may displace columns
+    ///     from only half of the width.
     ///   - others: The names in the same list that are not shown. A truncated name is kept distinct from them.
     ///   - canvas: The inside of the box.
     ///   - name: Returns an item's name and its colour.
@@ -118,9 +118,8 @@ struct BoxColumn<Item> {
             guard let (text, role) = text?(item) else { continue }
             // A zero is faint, so that the figures that matter stand out.
             let isNothing = text == "0" || text == Figures.notProvided
-            canvas.put(
-                text, role == .text && isNothing ? .dim : role, column: column, row: line, cell: width,
-                alignsRight: alignsRight)
+            let isDimmed = isNothing && role == .text
+            canvas.put(text, isDimmed ? .dim : role, column: column, row: line, cell: width, alignsRight: alignsRight)
         }
     }
 }

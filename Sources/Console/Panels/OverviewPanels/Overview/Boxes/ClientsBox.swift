@@ -7,7 +7,7 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// The busiest channels, on a screen with rows to spare.
+/// Lists the busiest channels. The overview shows this box only if the screen has rows to spare.
 struct ClientsBox: BoxView {
     private let state: any PanelContext
     private let channels: [ChannelInfo]

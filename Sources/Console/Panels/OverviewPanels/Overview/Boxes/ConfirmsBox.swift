@@ -28,8 +28,8 @@ struct ConfirmsBox: BoxView {
         return TitledBox("Confirms", count: scope, note: note)
     }
 
-    /// Draws the chart of confirms, with the counts below it. If an alarm blocks the publishers, a warning replaces the
-    /// counts, because the channels then look healthy.
+    /// Draws the chart of confirms, with the numbers of waiting and refused publishes below it. A resource alarm does
+    /// not show in those numbers, so during an alarm a warning replaces them.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let monitor = state.monitor
         let size = canvas.size
@@ -48,7 +48,6 @@ struct ConfirmsBox: BoxView {
         for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + line) }
     }
 
-    /// Says whether the publishers use confirms.
     private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
         if summary.channelsWithoutConfirms.isEmpty, summary.confirmingChannelCount == 0 {
             return "no channel uses confirms"

@@ -38,15 +38,16 @@ struct ExchangesBox: BoxView {
     /// The height of all exchanges together, if each shows at most `limit` branches.
     private func rows(withBranches limit: Int) -> Int { routes.reduce(0) { $0 + rows(of: $1, withBranches: limit) } }
 
-    /// The number of rows for each exchange with its branches. When space is short, every exchange is cut down to as
-    /// few as two branches. The total may still exceed the box.
+    /// The number of rows for each exchange with its branches. All exchanges get the highest branch limit with which
+    /// they fit in the box, but at least two, so the total may exceed the box.
     private func routeHeights(in size: Size) -> [Int] {
         let branchLimit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
         var heights = routes.map { rows(of: $0, withBranches: branchLimit) }
-        // Use the spare rows to show one more branch of the first exchanges that have more.
+        // While spare rows remain, give one to each exchange that has hidden branches, from the top.
         var spareRows = size.rows - heights.reduce(0, +)
-        for index in heights.indices
-        where spareRows > 0 && rows(of: routes[index], withBranches: branchLimit + 1) > heights[index] {
+        for index in heights.indices where spareRows > 0 {
+            let hasHiddenBranches = rows(of: routes[index], withBranches: branchLimit + 1) > heights[index]
+            guard hasHiddenBranches else { continue }
             heights[index] += 1
             spareRows -= 1
         }
@@ -128,7 +129,8 @@ struct ExchangesBox: BoxView {
         let room = end - Self.rateWidth - Self.arrowWidth
         let keyRoom = room - 2 - visibleBranches.widest(\.target.name)
         let wholeKeysWidth = visibleBranches.widest(\.keys)
-        let keysWidth = keyRoom < min(wholeKeysWidth, Self.minKeyWidth) ? 0 : min(keyRoom, wholeKeysWidth)
+        let showsKeys = keyRoom >= min(wholeKeysWidth, Self.minKeyWidth)
+        let keysWidth = showsKeys ? min(keyRoom, wholeKeysWidth) : 0
         let names = TextWidth.cutDistinct(
             visibleBranches.map(\.target.name), max(1, room - (keysWidth > 0 ? keysWidth + 2 : 0)),
             among: state[OverviewPanel.self].dashboard.queueNames)

@@ -16,7 +16,7 @@ struct MessagesBox: BoxView {
 
     private var ready: Measured? { monitor.total(\.messagesReady) { $0.messagesReady } }
 
-    /// The three figures in one line, for a screen without room for the box.
+    /// The publish rate, the delivery rate and the ready count on one line, for a screen without room for the box.
     var line: [Phrase] { (rates.figures + backlog.figures).map { ($0.text, state.showsOldFigures ? .stale : $0.role) } }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
@@ -28,8 +28,8 @@ struct MessagesBox: BoxView {
             note: hasRoom ? allNotes : notes.last)
     }
 
-    /// The notes for the border, the most important last: the figures for which the box is too short, whose totals
-    /// these are, and which protocols they leave out.
+    /// The notes for the border, with the most important last. They give any figures that do not fit inside the box,
+    /// the user or vhosts that the totals cover, and the protocols that the totals leave out.
     private func borderNotes(_ size: Size) -> [String] {
         // The totals may cover only one user, or all vhosts while the lists show one.
         let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
@@ -41,7 +41,8 @@ struct MessagesBox: BoxView {
 
         var notes: [String] = []
         // There is room for only two of the scope, the ready count and the growth.
-        if let growthText, scope == nil || readyText == nil {
+        let hasRoomForGrowth = scope == nil || readyText == nil
+        if let growthText, hasRoomForGrowth {
             notes.append("\(readyText ?? "ready") \(growthText)")
         } else if let readyText {
             notes.append(readyText)
@@ -117,13 +118,14 @@ extension MonitorState {
         return Measured(sum, rate: reportedTotal?.rate)
     }
 
-    /// The sum of a count over the queues of the chosen vhost. Nil unless the counts of all those queues are known, and
-    /// nil if they are stale while the broker's totals are not.
+    /// Adds up one message count over the queues of the chosen vhost. Returns nil if the sum would be incomplete, or
+    /// more out of date than the broker's own totals.
     func sumOfRows(_ figure: (QueueInfo) -> Int?) -> Int? {
-        guard let page = queues.value, !queues.isStale || overview.isStale else { return nil }
+        let areTotalsFresher = queues.isStale && !overview.isStale
+        guard let page = queues.value, !areTotalsFresher else { return nil }
         if let counted {
-            // With many queues, the monitor has already summed up the counts of those that pass the filter. Put the
-            // sums in a stand-in queue, so that `figure` can pick one.
+            // On a broker with many queues, the monitor has already computed the sums, but they are incomplete if a
+            // filter is set. `figure` reads from a queue, so put the sums in a dummy queue.
             var totals = QueueInfo(vhost: "", name: "")
             totals.messagesReady = counted.ready
             totals.messagesUnacknowledged = counted.unacknowledged

@@ -44,7 +44,8 @@ struct NodesBox: BoxView {
         let visibleCount = nodesPerRow * size.rows
         let gap = 2
         let width = (size.columns + gap) / nodesPerRow
-        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - visibleCount + 1)
+        let selectedIndex = targets.firstIndex { $0 == selected } ?? 0
+        let top = max(0, selectedIndex - visibleCount + 1)
         return targets.dropFirst(top).prefix(visibleCount).enumerated().map { index, ref in
             Slot(
                 ref: ref,
@@ -83,6 +84,7 @@ struct NodesBox: BoxView {
             let area = slots[index].area
             let nodeState = context.state(of: node)
             let role = NodeRows.alarms(node).isEmpty ? nodeState?.role ?? .dim : .critical
+            // Only a running node without alarms has the plain text colour.
             let isHealthy = role == .text
             canvas.put(Self.sign(for: role), isHealthy ? .good : role, column: area.column, row: area.row)
             canvas.put(names[index], role, column: area.column + 2, row: area.row, cell: nameWidth, alignsRight: false)
@@ -107,8 +109,8 @@ struct NodesBox: BoxView {
         }
     }
 
-    /// Draws a node's memory meter from the column `start`, followed by its facts. `factWidths` are the same for all
-    /// nodes, so that their facts line up.
+    /// Draws a node's memory meter from the column `start`, followed by `facts`, which are short texts such as "up 3d".
+    /// `factWidths` are the same for all nodes, so that these texts line up.
     private func drawFigures(
         of node: NodeInfo, facts: [String], widths factWidths: [Int], in area: Rect, from start: Int,
         _ canvas: inout Canvas
@@ -129,17 +131,17 @@ struct NodesBox: BoxView {
         }
         meterWidth = min(meterWidth, Self.maxMeterWidth)
         if !label.isEmpty { pen += canvas.put(label, .dim, column: pen, row: area.row) }
-        if let share = NodeRows.share(node), meterWidth > 0 {
+        if let share = NodeRows.memoryShare(node), meterWidth > 0 {
             canvas.putMeter(
                 share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
                 width: meterWidth)
         }
         pen += max(0, meterWidth) + 1
         for column in 0..<factCount {
-            let fact = facts[column]
+            let isMemoryUse = column == 0
             canvas.put(
-                fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
-                alignsRight: column == 0)
+                facts[column], isMemoryUse ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
+                alignsRight: isMemoryUse)
             pen += factWidths[column] + 3
         }
     }
@@ -151,7 +153,7 @@ struct NodesBox: BoxView {
         let files = both(node.fdUsed, node.fdTotal).map { "\(Figures.count($0)) of \(Figures.count($1)) files" }
         return [
             Figures.bytes(node.memUsed) + (limit ?? ""),
-            roles.map { "leads \(NodeRows.count($0.leaders, context))" } ?? "",
+            roles.map { "leads \(NodeRows.queueCountText($0.leaders, context))" } ?? "",
             node.diskFree.map { "disk \(Figures.bytes($0)) free" } ?? "",
             node.uptime.map { "up " + Figures.wholeAge(.milliseconds($0)) } ?? "", files ?? "",
         ]

@@ -6,9 +6,9 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// The worst and the busiest queues.
+/// Lists the queues that have problems, followed by the busiest ones.
 struct QueuesBox: BoxView {
-    /// The number of values in the narrowest trend.
+    /// The number of values that the sparkline in the TREND column shows at its minimum width.
     private static let trendPoints = 16
 
     private let state: any PanelContext
@@ -38,7 +38,8 @@ struct QueuesBox: BoxView {
         let monitor = state.monitor
         let count = monitor.queues.value.map { Figures.part(slots.count, of: $0.totalCount) }
         var note = monitor.hidden(from: .queues)
-        if monitor.counted != nil {
+        let hasOnlyCountsOfAllQueues = monitor.counted != nil
+        if hasOnlyCountsOfAllQueues {
             let age = state[OverviewPanel.self].ranking.rankedAt.map { Figures.wholeAge(state.viewedAt - $0) }
             note = age.map { "the worst, and the busiest \($0) ago" } ?? "the worst; not ranked by rate"
         } else if let page = monitor.queues.value, !page.isWhole {

@@ -8,9 +8,9 @@ import WarrenQueuePanels
 import WarrenReports
 import WarrenTerminal
 
-/// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
+/// Shows each queue's unacked deliveries as a share of its consumers' prefetch, and the time since its last ack.
 struct UnackedBox: BoxView {
-    /// The minimum width of a meter.
+    /// The minimum width, in columns, of the bar that shows how much of the prefetch is in use.
     private static let minMeter = 3
     /// The time since the last ack is shown once it is at least this long.
     private static let minSilence = Duration.seconds(3)
@@ -44,7 +44,7 @@ struct UnackedBox: BoxView {
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
 
-    /// The border's note says why the prefetch limits are unknown if they are, or else how many queues do not fit.
+    /// If the prefetch limits are unknown, the border's note says why. Otherwise it counts the queues that do not fit.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let whyConsumersAreUnknown = state.monitor.wiring.value?.consumersGap
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
@@ -97,10 +97,9 @@ struct UnackedBox: BoxView {
 
     /// The time since the last ack, as text. Empty while acks are arriving, or if the broker reports no rates.
     private func silence(_ row: QueueRow, isWide: Bool) -> String {
-        guard row.queue.rate(\.ack) != nil,
-            let (now, lastAckTime) = both(row.points.last?.time, row.points.lastAckTime),
-            now - lastAckTime >= Self.minSilence
-        else { return "" }
+        guard row.queue.rate(\.ack) != nil else { return "" }
+        guard let now = row.points.last?.time, let lastAckTime = row.points.lastAckTime else { return "" }
+        guard now - lastAckTime >= Self.minSilence else { return "" }
         // If no ack was ever seen, prefer the age of the diagnosed stall, which can predate the start of the console.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
         let hasAcked = row.points.contains { ($0.ack ?? 0) > 0 }
