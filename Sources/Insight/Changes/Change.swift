@@ -27,7 +27,7 @@ package enum Change: Sendable {
     case setParameter(ObjectID, component: String, value: JSONValue)
     case clearParameter(ObjectID, component: String)
     case restartShovel(ObjectID)
-    /// Restarts the federation link that has this `identity`.
+    /// Restarts a federation link. The value is the link's `identity`.
     case restartLink(ObjectID)
 
     case closeConnection(String)

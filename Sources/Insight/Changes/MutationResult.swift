@@ -1,6 +1,5 @@
 package import WarrenMessagesModel
 
-/// The result of a change.
 package enum MutationResult: Hashable, Sendable {
     /// The broker accepted it.
     case accepted
@@ -10,7 +9,7 @@ package enum MutationResult: Hashable, Sendable {
     case published(routed: Bool)
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)
-    /// This number of messages was read, and is back in its queue.
+    /// This many messages were read and then requeued.
     case returned(Int, atRisk: MessagesAtRisk? = nil)
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)

@@ -20,14 +20,14 @@ extension Seconds {
 ///
 /// The caller polls every ``Source``, and also fetches the objects listed in ``requests``.
 package struct Diagnosis: Sendable {
-    /// The default of ``init(patience:wallClock:)``.
+    /// How long a consumer may hold a message before that counts as a problem, unless the caller chooses another time.
     package static let defaultPatience: Seconds = 60
     /// A certificate is reported this many days before it expires. Automatic renewal usually happens a month before.
     package static let certificateNoticeDays = 14
 
     /// The result of the last ``evaluate(at:)``.
     package private(set) var log = ProblemLog()
-    /// What the rules need to know about single objects, the most urgent first.
+    /// The requests about single queues, clients and nodes that the caller should send next, the most urgent first.
     package private(set) var requests: [DetailRequest] = []
     /// The lists that a rule needs to see again before it can decide. They should be read soon, even if they are
     /// costly.
@@ -64,9 +64,8 @@ package struct Diagnosis: Sendable {
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 
-    /// Drops each general symptom (see ``Problem/Kind/isGeneral``) that has only the severity `info`, or that another
-    /// problem of the same queue explains. A problem that was found recently still explains it, even if its rule does
-    /// not find it now.
+    /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of
+    /// the same queue explains it. That problem need not be among the detections, as long as it was found recently.
     private static func withoutExplainedSymptoms(_ detections: [Detection], _ facts: Facts) -> [Detection] {
         var explainedKeys: Set<Problem.Key> = []
         func markSymptomsExplained(_ kind: Problem.Kind, of objects: [BrokerObject]) {

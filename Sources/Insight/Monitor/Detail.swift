@@ -6,8 +6,8 @@ package enum DetailTarget: Hashable, Sendable {
     case queue(ObjectID)
     /// A quorum queue: its bindings, policies and the state of its members.
     case quorumQueue(ObjectID)
-    /// The details of the wrapped target, which is a queue, plus the AMQP 1.0 links that consume that queue. The
-    /// ``Detail`` that is read has the wrapped target as its ``Detail/target``.
+    /// A queue that is consumed over AMQP 1.0: the details of the wrapped target, plus the links that consume the
+    /// queue.
     indirect case withLinks(DetailTarget, of: QueueID)
     /// An AMQP 1.0 connection by its name: its sessions.
     case sessions(String)
@@ -35,7 +35,6 @@ package enum DetailTarget: Hashable, Sendable {
 
 /// The details of an open object that its list does not contain.
 package struct Detail: Hashable, Sendable {
-    /// The object that these details describe.
     package var target: DetailTarget
     /// Bindings that lead to the object.
     package var incoming: [BindingInfo] = []
@@ -58,7 +57,6 @@ package struct Detail: Hashable, Sendable {
     /// Why the state of the members could not be read.
     package var replicaError: EndpointError?
 
-    /// Creates a detail without data.
     package init(target: DetailTarget) { self.target = target }
 
     /// Requests the details of an object.

@@ -10,7 +10,6 @@ package struct Focus: Hashable, Sendable {
     /// The object whose charts are open. The samples that the broker keeps of the object are requested once.
     package var chart: ChartSubject?
 
-    /// Creates a focus, which is empty by default.
     package init(rows: [QueueID] = [], filter: QueueFilter? = nil, chart: ChartSubject? = nil) {
         self.rows = rows
         self.filter = filter

@@ -18,11 +18,13 @@ extension MonitorState {
     /// answer or an error, or is not supported by the broker.
     package func isComplete(for resources: Set<Resource>) -> Bool {
         resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
-            // If the broker records no timeline, it is built from the polled leaders. Only the timeline waits for them.
+            // A broker that records no timeline gets one that is built from the polled leaders, so wait for those
+            // instead.
             if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }
-            guard resource != .leadership else { return true }
+            // The leaders are awaited only as part of the timeline.
+            if resource == .leadership { return true }
             let sample = self[outlineOf: resource]
-            let isUnsupported = capabilities.map(resource.isSupported) == false
+            let isUnsupported = if let capabilities { !resource.isSupported(by: capabilities) } else { false }
             return isUnsupported || sample.value != nil || sample.error != nil
         }
     }

@@ -13,7 +13,6 @@ package struct MonitorState: Sendable {
     @Indirect package var capabilities: EndpointCapabilities?
     /// Whether the endpoint answers.
     package var status: MonitorStatus = .connecting
-    /// Whether refreshing is paused.
     package var isPaused = false
     /// The refresh interval asked for.
     package var interval: Duration = PollingLimits.defaultInterval
@@ -57,7 +56,7 @@ package struct MonitorState: Sendable {
     @Indirect package var timeline = Sample<ClusterTimeline>()
     /// The leaders of the watched queues.
     package var leadership = Sample<[QueueLeadership]>()
-    /// The queues that ``leadership`` was requested for: ``watched`` at that time.
+    /// The value of ``watched`` at the time when ``leadership`` was requested.
     package var leadershipRequestedFor: [QueueID] = []
     package var watched: [QueueID] = []
     /// The watched queues that the user added: no other queue takes their place.
@@ -131,7 +130,6 @@ package struct MonitorState: Sendable {
 
 /// Which part of a list is loaded.
 package struct ListScope: Hashable, Sendable {
-    /// The number of items that are loaded.
     package var loaded: Int
     /// The number of items that pass the filter, whether loaded or not.
     package var filtered: Int

@@ -22,9 +22,7 @@ package struct ObjectRights: Hashable, Sendable {
 
     /// Whether a client may do something.
     package enum Answer: Hashable, Sendable {
-        /// The permission allows the operation.
         case yes
-        /// The permission does not allow the operation.
         case no
         /// The broker allows the operation to no user, such as purging a stream.
         case never
@@ -57,9 +55,10 @@ package struct ObjectRights: Hashable, Sendable {
             let mayRead = read(queue.name)
             // No user may declare a name that starts with "amq.", and only LavinMQ can purge a stream.
             let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
+            let mayDeclare: Answer = name.hasPrefix("amq.") ? .never : configure(name)
+            let mayPurge: Answer = isStream && broker.product != .lavinMQ ? .never : mayRead
             let answers: [Operation: Answer] = [
-                .declare: name.hasPrefix("amq.") ? .never : configure(name), .consume: mayRead,
-                .purge: isStream && broker.product != .lavinMQ ? .never : mayRead, .bindTo: write(name),
+                .declare: mayDeclare, .consume: mayRead, .purge: mayPurge, .bindTo: write(name),
             ]
             return ObjectRights(name: name, isQueue: true, isTopic: false, answers: answers)
         }
@@ -70,7 +69,8 @@ package struct ObjectRights: Hashable, Sendable {
             let answers: [Operation: Answer] = [
                 .declare: isDefault || name.hasPrefix("amq.") ? .never : configure(name),
                 .publish: exchange.internal == true ? .never : mayWrite,
-                .bindTo: isDefault ? .never : mayWrite, .bindFrom: isDefault ? .never : read(name),
+                .bindTo: isDefault ? .never : mayWrite,
+                .bindFrom: isDefault ? .never : read(name),
             ]
             return ObjectRights(name: name, isQueue: false, isTopic: exchange.type == "topic", answers: answers)
         }

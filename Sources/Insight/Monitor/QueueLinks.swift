@@ -6,14 +6,11 @@ package struct QueueLinks: Hashable, Sendable {
     /// At most this many connections are asked for their sessions, because each one takes a separate request.
     package static let maxConnections = 20
 
-    /// A link with its client.
     package struct Found: Hashable, Sendable {
-        /// The client's connection.
         package var connection: ConnectionInfo
         package var link: SessionInfo.Link
     }
 
-    /// The links that were found.
     package var found: [Found] = []
     /// Whether connections were left out of the search.
     package var isPartial = false

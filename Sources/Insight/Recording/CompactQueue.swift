@@ -41,7 +41,7 @@ struct CompactQueue: Sendable {
             figures += rates.map { roundedToHundredths(otherFields[keyPath: $0].take()?.rate) }
             figures.append(roundedToHundredths(otherFields.consumerUtilisation.take()))
             if let stats = queue.messageStats {
-                // Empty statistics in the shape record that the queue has statistics at all.
+                // Leave empty statistics behind, so that `expanding` can tell that the queue had statistics.
                 otherFields.messageStats = MessageStats()
                 for counter in counters.map({ stats[keyPath: $0] }) {
                     figures += [counter.map { Double($0.value) }, roundedToHundredths(counter?.rate)]

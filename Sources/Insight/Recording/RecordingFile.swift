@@ -102,7 +102,7 @@ package struct Recording: Sendable {
     /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
     package init(path: String) throws(RecordingError) {
         var decoder = RecordingDecoder()
-        var head = RecordingLine.Head?.none
+        var head: RecordingLine.Head?
         var lineNumber = 0
         let notARecording = RecordingError(
             description: "\(path) is not a Warren recording; make one with 'warren record'")

@@ -15,7 +15,6 @@ struct RecordingLine: Codable {
 
         var format = Self.format
         var version = Self.version
-        /// The name of the broker.
         var broker: String
     }
 
@@ -87,8 +86,8 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
-    /// While the number of problems stays the same, they are written again only after a pause of one second for this
-    /// many problems. For example, 50 problems are written at most every 5 s.
+    /// Limits how often changed problems are written while their number stays the same. The pause in seconds is their
+    /// number divided by this, so 50 problems are written at most every 5 s.
     private static let problemsPerSecondOfPause = 10
 
     private var lastMoment: Moment?
@@ -128,6 +127,7 @@ struct RecordingEncoder {
         let previousSignals = previousState?.signals ?? []
         // Write only the signals that are new since the previous line.
         line.signals = state.signals.filter { !previousSignals.contains($0) && $0.to >= previousTime }
+        // Flatten the double optional, so that both an unchanged probe and a missing one are left out.
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
         line.timeline = moment.timeline
@@ -172,7 +172,7 @@ struct RecordingEncoder {
         line.shapes = shapes.isEmpty ? nil : shapes
         line.figures = figures.isEmpty ? nil : figures
         guard rowOrder != previousOrder || moment.state.queues != lastMoment?.state.queues else { return }
-        line.queues = .init(moment.state.queues.map { $0.with(rowOrder) })
+        line.queues = .init(moment.state.queues.map { $0.withItems(rowOrder) })
     }
 
     /// Removes all client properties except those that name the client, because the rest may contain anything, even
@@ -184,7 +184,7 @@ struct RecordingEncoder {
             let properties = connections[index].clientProperties
             connections[index].clientProperties = properties.filter { namingKeys.contains($0.key) }
         }
-        return page.with(connections)
+        return page.withItems(connections)
     }
 }
 
@@ -263,7 +263,7 @@ struct RecordingDecoder {
     private mutating func applyQueues(of line: RecordingLine) -> [CompactQueue] {
         if let page = line.queues {
             rowOrder = page.value?.items ?? []
-            state.queues = page.sample.map { $0.with([]) }
+            state.queues = page.sample.map { $0.withItems([]) }
         }
         let previousRows = rows
         rows = [:]
@@ -322,9 +322,9 @@ extension RecordingLine.Source {
 }
 
 extension Page {
-    /// The page with other items and the same totals. With no items it keeps the old item count, because the queues of
-    /// a moment are stored apart from their page.
-    fileprivate func with<Other>(_ items: [Other]) -> Page<Other> {
+    /// The page with other items and the same totals. If `items` is empty, the old item count is kept, because a
+    /// ``Moment`` stores a page of queues without its items.
+    fileprivate func withItems<Other>(_ items: [Other]) -> Page<Other> {
         var other = Page<Other>(
             items: items, page: page, pageSize: pageSize, filteredCount: filteredCount, totalCount: totalCount)
         other.itemCount = items.isEmpty ? itemCount : items.count

@@ -49,8 +49,7 @@ package struct StateHistory: Sendable {
     private static let minMoments = 4
     /// A moment counts as near an event for this long after it.
     private static let eventReach = Duration.seconds(10)
-    /// The weight of a moment near an event, relative to any other moment, when one is chosen to be dropped. A high
-    /// weight keeps such moments longer.
+    /// When a moment must be dropped, one near an event counts as this many times as valuable as any other.
     private static let eventWeight = 100.0
     /// A moment keeps at most this many events, including those that it takes over from dropped moments.
     private static let maxEventsPerMoment = 400
@@ -103,7 +102,8 @@ package struct StateHistory: Sendable {
         lastQueues = items
         lastClusterLog = state.clusterLog
         removeSeparatelyStoredParts(from: &state)
-        // Drop old signals. Only a recording in progress needs them, and it is at most two moments behind.
+        // Drop the nodes' answers from the third-newest moment. Only a recording in progress reads them, and it is at
+        // most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
         totalSize += size(at: moments.count - 1)

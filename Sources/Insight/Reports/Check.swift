@@ -77,10 +77,10 @@ package struct Check {
         return unread.isEmpty || cluster.isDivided || monitor.status.error != nil
     }
 
-    /// The data that the broker still has to send. If the broker has only just stopped answering, no list is overdue
-    /// yet, so the queues are reported as overdue.
+    /// The data that the broker still has to send.
     private static func unread(in verdict: Verdict, _ monitor: MonitorState) -> [Gap] {
         let gaps = verdict.notChecked.filter(\.isInProgress)
+        // If the broker has only just stopped answering, no list is overdue yet. Report the queues as overdue then.
         return gaps.isEmpty && monitor.status == .stale ? [.overdue([.queues])] : gaps
     }
 

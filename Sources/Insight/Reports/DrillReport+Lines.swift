@@ -30,7 +30,9 @@ extension DrillReport {
         var lines: [(text: String, tone: Tone)] = []
         for check in checks {
             // A step without a verdict is still running, unless the drill has ended.
-            let stepVerdict = check.verdict ?? (verdict == nil ? nil : .unfinished)
+            let hasDrillEnded = verdict != nil
+            let verdictIfMissing: Verdict? = hasDrillEnded ? .unfinished : nil
+            let stepVerdict = check.verdict ?? verdictIfMissing
             lines.append(("", .plain))
             lines += labelled(
                 "", "\(stepVerdict?.rawValue.uppercased() ?? "RUNNING"): \(check.claim)", .verdict(stepVerdict))

@@ -66,10 +66,12 @@ package struct EventHistory: Sendable {
             ClusterTimeline.Event(
                 at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
         }
-        let newEvents = zip(keys, log.events).filter { key, _ in !addedTimelineEvents.contains(key) }.map { _, event in
-            LoggedEvent(
-                time: log.wallClock(at: event.at), kind: event.loggedKind, level: event.level, subject: event.subject,
-                text: event.words)
+        var newEvents: [LoggedEvent] = []
+        for (key, event) in zip(keys, log.events) where !addedTimelineEvents.contains(key) {
+            newEvents.append(
+                LoggedEvent(
+                    time: log.wallClock(at: event.at), kind: event.loggedKind, level: event.level,
+                    subject: event.subject, text: event.words))
         }
         add(newEvents)
         // An empty log does not reset the set, so that the same events are not added again if they reappear.

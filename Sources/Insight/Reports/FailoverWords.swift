@@ -66,8 +66,8 @@ package enum FailoverWords {
         }
     }
 
-    /// For how long a queue had no leader, such as "under 1.4 s". If it has no such time, whether it is "up" or "down"
-    /// now. This is shown for queues whose confirms are not measured.
+    /// For how long a queue had no leader, such as "under 1.4 s". If no such period is known, says whether the queue is
+    /// "up" or "down" now. This is shown for queues whose confirms are not measured.
     package static func leadership(_ line: FailoverTimeline.QueueLine) -> String {
         let appearsUnaffected = line.leader != nil && line.leaderlessTime == nil
         if line.isLeaderUnknown, !appearsUnaffected { return "unknown" }

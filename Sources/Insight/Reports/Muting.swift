@@ -3,7 +3,8 @@ import WarrenManagementModel
 package import WarrenMonitor
 import WarrenPattern
 
-/// Decides which problems of a broker are muted: those that the user has muted, and the losses of `lossy_queues`.
+/// Decides which problems of a broker are muted: those that the user has muted, and lost messages in the queues that
+/// the `lossy_queues` setting names.
 package struct Muting {
     /// The kinds of problem that are muted for a queue in `lossy_queues`, because it is expected to lose messages.
     private static let kindsMutedForLossyQueues: Set<Problem.Kind> = [

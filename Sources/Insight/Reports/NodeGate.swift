@@ -31,8 +31,10 @@ package struct NodeGate {
 
     private let question: Question
     private let node: String
-    /// The objections that remain, the strongest first, and the objections whose risk the user has accepted.
-    private let objections, accepted: [StopCheck.Objection]
+    /// The objections that remain, the strongest first.
+    private let objections: [StopCheck.Objection]
+    /// The objections whose risk the user has accepted.
+    private let accepted: [StopCheck.Objection]
 
     package var isYes: Bool { objections.isEmpty }
     /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it "no", unless that risk is accepted.

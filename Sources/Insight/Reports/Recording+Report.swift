@@ -52,8 +52,9 @@ extension Moment {
 private struct Report {
     /// The summary mentions that the broker waited for a node if it waited at least this long.
     private static let minNotableWait: Milliseconds = 1_000
-    /// The table lists a node that was starting, or whose state was unknown, if that lasted at least this long.
+    /// The table of nodes lists a period in which a node was starting only if it lasted at least this long.
     private static let minNotableStart: Milliseconds = 1_000
+    /// The table of nodes lists a period in which a node's state was unknown only if it lasted at least this long.
     private static let minNotableUnknown: Milliseconds = 5_000
     /// The minimum length of a node's absence for it to be named in the summary. A shorter one is usually only a
     /// transition between two states.
@@ -61,7 +62,7 @@ private struct Report {
     /// The maximum uncertainty of a start time that is printed as exact. If the real start may be earlier by more than
     /// this, the report says "before" that time.
     private static let maxBeginError: Milliseconds = 3_000
-    /// A period lasted "to the end" if it was last seen within this time of the end.
+    /// A period is described as lasting "to the end" if it was last seen within this time of the end of the report.
     private static let endTolerance: Milliseconds = 12_000
     /// The minimum time for which a period without a known end must have been observed for its length to be reported. A
     /// shorter one lasted "an unknown time".
@@ -222,10 +223,9 @@ private struct Report {
     }
 
     private var remainingProblemsSentence: String? {
-        // A queue's problem that is older than the recording is not part of the incident.
-        let remainingProblems = Verdict(lastState.problems).alarms.map(\.problem).filter {
-            $0.kind.isOfCluster || $0.isBeginKnown
-        }
+        let openProblems = Verdict(lastState.problems).alarms.map(\.problem)
+        // A queue's problem whose start was not seen is older than the recording, so it is not part of the incident.
+        let remainingProblems = openProblems.filter { $0.kind.isOfCluster || $0.isBeginKnown }
         return remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."
     }
 
@@ -414,13 +414,17 @@ private struct Report {
         let endNote = lastsToEnd ? ", to the end" : ""
         guard log.isPolled, !isStateUnknown else { return FailoverWords.span(least) + endNote }
         guard least >= Self.minKnownLength || period.maxLength != nil else { return "an unknown time" }
-        // If a node's absence has no upper bound, say when the node was next seen running.
-        let isUnboundedNodeAbsence = period.maxLength == nil && period.state != nil && period.begin.queue == nil
-        let returnEvent = log.events.first {
-            isUnboundedNodeAbsence && $0.at > period.from && $0.node == period.begin.node && $0.state == .running
-        }
+        let returnEvent = eventOfReturn(after: period)
         let returnNote = returnEvent.map { " (back by \(clock(logged: $0.at)))" }
         return FailoverWords.length(least: least, most: period.maxLength) + (returnNote ?? endNote)
+    }
+
+    /// The first event that shows a node running again, for an absence whose length has no upper bound. Nil for any
+    /// other period.
+    private func eventOfReturn(after period: ClusterLog.Period) -> ClusterTimeline.Event? {
+        let isAbsenceOfNode = period.state != nil && period.begin.queue == nil
+        guard isAbsenceOfNode, period.maxLength == nil else { return nil }
+        return log.events.first { $0.at > period.from && $0.node == period.begin.node && $0.state == .running }
     }
 
     /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
@@ -458,8 +462,8 @@ private struct Report {
     private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Double) -> QueueOutage {
         let startTime = clock(logged: incident.at)
         let downTimeText = FailoverWords.downTime(queue, precision: precision)
-        let leaderlessText =
-            queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : downTimeText ?? Figures.notProvided
+        let timeWithoutLeader = queue.leaderlessTime == nil ? downTimeText : FailoverWords.leadership(queue)
+        let leaderlessText = timeWithoutLeader ?? Figures.notProvided
         let unavailableTime = queue.downTime ?? queue.leaderlessTime
         let milliseconds = queue.outage.milliseconds ?? unavailableTime?.most ?? unavailableTime?.least ?? 0
         let trouble =

@@ -48,7 +48,7 @@ extension RecordingWriter {
         do {
             for await monitor in states {
                 try Self.requireAccess(monitor)
-                if let vhost, !hasFoundVhost { hasFoundVhost = try Self.confirmsVhost(vhost, monitor) }
+                if let vhost, !hasFoundVhost { hasFoundVhost = try Self.isListed(vhost: vhost, monitor) }
                 // With many queues, the page has only message counts. After each new count, choose the queues to read
                 // in full.
                 if monitor.counted != nil, monitor.queues.sampledAt != countedAt {
@@ -78,7 +78,7 @@ extension RecordingWriter {
     }
 
     /// Whether the broker has listed the vhost; false until the list arrives. Throws if the list lacks the vhost.
-    private static func confirmsVhost(_ vhost: String, _ monitor: MonitorState) throws -> Bool {
+    private static func isListed(vhost: String, _ monitor: MonitorState) throws -> Bool {
         guard let vhosts = monitor.vhosts.value else { return false }
         guard vhosts.contains(where: { $0.name.exact == vhost.exact }) else {
             throw EndpointError.notFound("vhost '\(vhost)'")

@@ -3,12 +3,11 @@ import WarrenTopology
 
 /// A queue with the settings that are in force: its arguments, its policies and the broker's defaults together.
 final class AuditedQueue {
-    /// The types of queues that the audit knows.
     enum Kind: String { case classic, quorum, stream }
 
     let info: QueueInfo
     let kind: Kind
-    /// The settings of its policies.
+    /// The merged definitions of the queue's policy and its operator policy.
     let policy: [String: JSONValue]
     private let rules: QueueRules
     /// The effective delivery limit; nil if there is none.
@@ -34,7 +33,7 @@ final class AuditedQueue {
     var refusesWhenFull: Bool { rules.refusesWhenFull }
     var dropsHead: Bool { rules.dropsHead }
     var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
-    /// The shortest delay of a retry in milliseconds; nil unless it delays its retries (RabbitMQ 4.3).
+    /// The shortest delay before a redelivery, in milliseconds; nil unless the queue uses RabbitMQ 4.3's delayed retry.
     var minRetryDelay: Int? {
         guard kind == .quorum, let type = rules["delayed-retry-type"]?.stringValue, type != "disabled" else {
             return nil
@@ -66,6 +65,6 @@ final class AuditedQueue {
     /// Whether the setting is an `x-` argument of the queue's declaration, which no policy can change.
     func hasArgument(_ setting: String) -> Bool { info.arguments["x-" + setting] != nil }
 
-    /// Whether an argument or a policy has a setting.
+    /// Whether the setting is given explicitly, either as an argument or by a policy.
     func hasSetting(_ setting: String) -> Bool { hasArgument(setting) || policy[setting] != nil }
 }

@@ -13,7 +13,8 @@ extension BrokerSnapshot {
         isLive = false
         isVersionAssumed = definitions.rabbitVersion == nil
         let defaultVhost = onlyVhost ?? "/"
-        // The policies come first, because a file does not say which one applies to each queue and exchange.
+        // Read the policies first. A file does not say which one applies to a queue or exchange, so they must be
+        // matched.
         readPolicies(definitions, defaultVhost: defaultVhost)
         addOperatorPolicies(definitions, defaultVhost: defaultVhost)
         if let onlyVhost { policies.removeAll { $0.vhost.exact != onlyVhost.exact } }
@@ -24,7 +25,7 @@ extension BrokerSnapshot {
         addShovelBindings(definitions, defaultVhost: defaultVhost)
         readForwarders(definitions, defaultVhost: defaultVhost)
         addStandardExchanges()
-        // The index finds unusable patterns while it matches, so its list is complete only now.
+        // The index notices an unusable pattern only while matching, so read `ignoredPolicies` after all the matching.
         ignoredPolicies = index.ignoredPolicies
         guard let onlyVhost else { return }
         queues.removeAll { $0.vhost.exact != onlyVhost.exact }
@@ -45,7 +46,8 @@ extension BrokerSnapshot {
             queue.arguments = declared.arguments
             // A transient or auto-delete queue can only be classic, whatever its vhost's default type is.
             let mayUseDefaultType = declared.durable && !declared.autoDelete
-            let defaultType = mayUseDefaultType ? defaultTypesByVhost[queue.vhost.exact] ?? nil : nil
+            let vhostDefaultType = defaultTypesByVhost[queue.vhost.exact] ?? nil
+            let defaultType = mayUseDefaultType ? vhostDefaultType : nil
             let type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? defaultType
             queue.type = type.map(QueueType.init(rawValue:)) ?? .classic
             queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name

@@ -23,7 +23,7 @@ package struct BrokerSnapshot: Sendable {
     /// Sentences that describe the parts of the broker that could not be read. If there are any, the broker gets no
     /// grade.
     var gaps: [String] = []
-    /// The policies of a file that could not be matched to its queues and exchanges.
+    /// The policies of a definitions file whose patterns could not be evaluated, each with the reason.
     var ignoredPolicies: [(policy: PolicyInfo, cause: String)] = []
     /// Whether the snapshot is from a file that names no RabbitMQ version, so that the version was guessed.
     var isVersionAssumed = false
@@ -87,7 +87,7 @@ package struct BrokerSnapshot: Sendable {
         }
     }
 
-    /// Reads the consumers, the channels and, if necessary, the byte counts that reveal transient messages.
+    /// Reads the consumers and the channels. If necessary, it also reads how many of each queue's bytes are persistent.
     /// `holdsMessages` is false if the broker reports that all its queues are empty.
     private mutating func readTraffic(
         _ endpoint: any Inspecting, vhost: String?, holdsMessages: Bool

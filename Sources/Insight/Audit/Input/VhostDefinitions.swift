@@ -26,8 +26,10 @@ package struct VhostDefinitions: Sendable {
     package func findings(addedSince before: VhostDefinitions, on broker: EndpointCapabilities) -> [Finding] {
         let earlierSeverities = Dictionary(
             before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
-        // A finding that is new is compared with `.note`, so that notes are never included.
-        let newFindings = findings(on: broker).filter { $0.severity > (earlierSeverities[$0.key] ?? .note) }
+        let newFindings = findings(on: broker).filter { finding in
+            guard let earlierSeverity = earlierSeverities[finding.key] else { return finding.severity > .note }
+            return finding.severity > earlierSeverity
+        }
         return newFindings.sorted { left, right in
             if left.severity != right.severity { return left.severity > right.severity }
             return (left.rule.rawValue, left.subject.id) < (right.rule.rawValue, right.subject.id)

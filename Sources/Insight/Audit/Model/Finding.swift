@@ -2,7 +2,6 @@ package import WarrenManagementModel
 
 /// One path on which messages can be lost.
 package struct Finding: Hashable, Sendable {
-    /// The kind of weakness.
     package let rule: Rule
     /// How likely the loss is.
     package let severity: Severity
@@ -17,7 +16,7 @@ package struct Finding: Hashable, Sendable {
     /// The remedy as requests to the broker. Empty if the remedy is a change in a client, or if the broker has no
     /// request for it.
     package var changes: [FixStep] = []
-    /// The queues whose grades it lowers.
+    /// The queues whose grade in the audit report is lowered by this finding.
     package var queues: [QueueID] = []
 
     /// Identifies a finding from one audit to the next.
@@ -41,11 +40,9 @@ package struct Finding: Hashable, Sendable {
 
 /// The path of messages through the broker, from a publisher or an exchange to a consumer or to their loss.
 package struct Path: Hashable, Sendable {
-    /// What a step is.
     package enum Kind: String, Sendable {
-        /// Objects with a name.
         case publisher, exchange, queue, consumer, node, shovel, upstream
-        /// The end of the path, as text: "2 consumers", "no queue".
+        /// A step that is free text instead of a named object, such as "2 consumers" or "no queue".
         case end
 
         func title(_ name: String) -> String {

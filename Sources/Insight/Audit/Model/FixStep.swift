@@ -6,10 +6,9 @@ package enum FixStep: Hashable, Sendable {
     case declareQueue(QueueID, arguments: [String: JSONValue])
     /// Declares a durable fanout exchange.
     case declareFanout(ObjectID)
-    /// Adds a binding.
     case bind(BindingInfo)
-    /// Sets a policy for one object. Only one policy applies to an object, so the new one repeats the settings of the
-    /// one that applied before. `seen` are the policies of the vhost at the time of the audit.
+    /// Sets a policy for a single queue or exchange. It displaces the policy that applied before, and so repeats that
+    /// policy's settings. `seen` holds the vhost's policies at the time of the audit, to detect later changes.
     case setPolicy(PolicyInfo, seen: [PolicyInfo])
     /// Adds a member of a quorum queue on a node.
     case addMember(QueueID, node: String)
@@ -34,10 +33,9 @@ package enum FixStep: Hashable, Sendable {
                 let shownValue = value == "" ? "\"\"" : "\(value)"
                 return "\(key)=\(shownValue)"
             }
-            let refuses = policy.definition["overflow"] == "reject-publish"
-            return "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
-                + (refuses
-                    ? " At a length limit the queue refuses messages; publishers without confirms lose them." : "")
+            let text = "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
+            guard policy.definition["overflow"] == "reject-publish" else { return text }
+            return text + " At a length limit the queue refuses messages; publishers without confirms lose them."
         case .addMember(let id, let node): return "Adds a member to \(id.name) on \(node)."
         case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
         case .spreadLeaders: return "Spreads the leaders over the nodes."
@@ -103,7 +101,7 @@ package enum FixStep: Hashable, Sendable {
             do throws(EndpointError) {
                 return try await endpoint.addReplica(vhost: queue.vhost, queue: queue.name, node: node)
             } catch .refused where .now < deadline {
-                guard (try? await Task.sleep(for: membershipRetryInterval)) != nil else { throw .cancelled }
+                do { try await Task.sleep(for: membershipRetryInterval) } catch { throw .cancelled }
             }
         }
     }

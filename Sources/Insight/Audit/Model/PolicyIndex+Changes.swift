@@ -9,6 +9,7 @@ extension PolicyIndex {
     ) -> FixStep {
         let name = "audit.\(kind == "queues" ? "queue" : "exchange").\(id.name)"
         let highestPriority = topPriority[id.vhost.exact] ?? 0
+        // Outrank every other policy, unless adding 1 would overflow.
         let priority = highestPriority == .max ? highestPriority : highestPriority + 1
         let mergedSettings = definition(oldPolicy, in: id.vhost).merging(settings) { _, new in new }
         let policy = PolicyInfo(

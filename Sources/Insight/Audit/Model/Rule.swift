@@ -82,7 +82,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         }
     }
 
-    /// The drill that shows the loss.
+    /// The drill that demonstrates this kind of loss (`warren drill run`).
     package var drill: Drill {
         switch self {
         case .noConfirms, .unroutableDropped, .unboundExchange, .brokenAlternate, .shovelWithoutTarget,

@@ -15,11 +15,10 @@ package enum Severity: String, CaseIterable, Comparable, Sendable, Codable {
         }
     }
 
-    /// Whether the left one matters less.
     package static func < (left: Severity, right: Severity) -> Bool { left.rank < right.rank }
 }
 
-/// The grade of a queue or a broker, which is determined by its weakest path.
+/// The grade of a queue or a broker, which is determined by its most severe findings.
 package enum Grade: String, CaseIterable, Sendable, Codable {
     /// No finding.
     case a = "A"

@@ -16,10 +16,12 @@ extension AuditReport {
     /// A function that formats an object's name, and adds its vhost if the report covers several vhosts.
     private var nameFormatter: (ObjectID) -> String {
         let showsVhosts = hasSeveralVhosts
-        return { showsVhosts && !$0.vhost.isEmpty ? "\($0.name) in \($0.vhost)" : $0.name }
+        return { id in
+            guard showsVhosts, !id.vhost.isEmpty else { return id.name }
+            return "\(id.name) in \(id.vhost)"
+        }
     }
 
-    /// The lines of plain text.
     package var text: [String] {
         let displayName = nameFormatter
         var lines = ["Audit of \(headline)"]
@@ -39,7 +41,6 @@ extension AuditReport {
         return lines + ["", verdict]
     }
 
-    /// The lines of a Markdown document.
     package var markdown: [String] {
         var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
         if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }

@@ -60,7 +60,7 @@ package struct AuditReport: Sendable {
         return findingsByQueue.mapValues(Grade.init)
     }
 
-    /// A caveat that follows from the kind of source: a file, LavinMQ or a single node.
+    /// A caveat for the report if a file, LavinMQ or a single node was audited; nil otherwise.
     private static func remarkOnSource(of snapshot: BrokerSnapshot) -> String? {
         if !snapshot.isLive {
             "A file does not include clients, messages, nodes or objects that clients declare."

@@ -10,9 +10,9 @@ import WarrenPattern
 /// * * in staging
 /// ```
 package struct IgnoreList: Sendable {
-    /// A line that cannot be used.
+    /// An invalid line in an ignore file.
     package struct Problem: Error, Hashable, CustomStringConvertible {
-        /// Where it is, what is wrong, and what to do.
+        /// The line's number, what is wrong with it, and what to do.
         package let description: String
     }
 

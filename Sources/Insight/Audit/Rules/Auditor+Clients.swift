@@ -32,16 +32,16 @@ extension Auditor {
     private func unroutableDroppedFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
         let droppedCount = Self.total(of: \.dropUnroutable, in: channels)
         guard droppedCount > 0 else { return nil }
-        let otherCause = otherCauseOfDrops(channels, in: client.vhost)
-        let ending = otherCause.map { ", unless they were \($0), which RabbitMQ also counts as dropped." } ?? "."
+        let miscountedKind = messagesMiscountedAsDropped(channels, in: client.vhost)
+        let ending = miscountedKind.map { ", unless they were \($0), which RabbitMQ also counts as dropped." } ?? "."
         return publisherFinding(
-            .unroutableDropped, otherCause == nil ? .critical : .warning, client,
+            .unroutableDropped, miscountedKind == nil ? .critical : .warning, client,
             to: Path.Step(.end, "no queue", isWeak: true),
             loss: "\(droppedCount.grouped) of its messages matched no binding and were dropped" + ending,
             remedy: "Publish with mandatory and handle the returns, or add an alternate exchange.")
     }
 
-    /// A finding whose path leads from the client to `end`. The loss is marked at the client, unless `end` is marked.
+    /// A finding whose path leads from the client to `end`. The client is shown as the weak step, unless `end` is.
     private func publisherFinding(
         _ rule: Rule, _ severity: Severity, _ client: ObjectID, to end: Path.Step, loss: String, remedy: String
     ) -> Finding {
@@ -56,9 +56,9 @@ extension Auditor {
         channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
     }
 
-    /// The kind of messages that the broker may count as dropped although they arrive; nil if this client can have
-    /// none.
-    private func otherCauseOfDrops(_ channels: [ChannelInfo], in vhost: String) -> String? {
+    /// Names a kind of message that RabbitMQ counts as dropped although it arrives, such as "direct replies". Nil if
+    /// these channels cannot have published any such message.
+    private func messagesMiscountedAsDropped(_ channels: [ChannelInfo], in vhost: String) -> String? {
         guard snapshot.broker.product == .rabbitMQ else { return nil }
         if vhostsWithDelayedExchange.contains(vhost) { return "delayed messages" }
         // RabbitMQ 3.10.8 counts direct replies as dropped, but 4.3.6 does not. Only a client that also consumes can be
@@ -71,8 +71,8 @@ extension Auditor {
     func consumerFindings(for queue: AuditedQueue) -> [Finding] {
         // Streams are skipped, because they keep their messages after a delivery.
         guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
-        // Skip the consumers of shovels and federation links that run inside the broker, which have no peer address.
-        // The forwarding rules check those by their definitions. AMQP 1.0 links have no address either, but are kept.
+        // Skip shovels and federation links, which have rules of their own. Their consumers run inside the broker, and
+        // so have no peer address. AMQP 1.0 links have no address either, but they are real clients.
         let mayBeReadByForwarder = snapshot.forwarders.all.contains { $0.consumes(queue.id) || $0.source == nil }
         if mayBeReadByForwarder {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }

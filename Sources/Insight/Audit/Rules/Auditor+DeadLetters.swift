@@ -41,9 +41,8 @@ extension Auditor {
         if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycleFinding(from: queue, routes: routes) {
             return [finding]
         }
-        let unsafeTarget = queueRoutes.lazy.compactMap { self.unsafeTargetFinding($0, of: queue, findings: findings) }
-            .first
-        return [unsafeTarget, atMostOnceFinding(queue)].compactMap { $0 }
+        let unsafeTargets = queueRoutes.lazy.compactMap { self.unsafeTargetFinding($0, of: queue, findings: findings) }
+        return [unsafeTargets.first, atMostOnceFinding(queue)].compactMap { $0 }
     }
 
     /// The messages that a queue dead-letters, as the subject of a sentence.
@@ -91,7 +90,8 @@ extension Auditor {
         let steps = [step(to: exchange.name), Path.Step(.end, "no queue", via: shownKey, isWeak: true)]
         let isDefaultExchange = exchange.name.isEmpty
         if isDefaultExchange {
-            // No fix declares the missing queue, because its client's own declaration could then be refused.
+            // Do not offer to declare the missing queue: a client that declares it with other arguments would be
+            // refused.
             return finding(
                 .deadLetterUnroutable, severity, queue, behind: steps,
                 loss: "\(outcome): there is no queue \(shownKey).",
@@ -125,10 +125,11 @@ extension Auditor {
                 let queueRoutes = routes[queue.id]
             else { return nil }
             // Follow the dead letters only if all of them go to one and the same queue.
-            guard let route = queueRoutes.first, let name = route.queues?.first,
-                queueRoutes.allSatisfy({ $0.queues == [name] }),
-                let nextQueue = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
-            else { return nil }
+            guard let route = queueRoutes.first, let name = route.queues?.first else { return nil }
+            let hasSingleTarget = queueRoutes.allSatisfy { $0.queues == [name] }
+            guard hasSingleTarget, let nextQueue = queuesByID[QueueID(vhost: start.id.vhost, name: name)] else {
+                return nil
+            }
             steps += [step(to: exchange), Path.Step(.queue, name, via: route.key ?? "", isWeak: nextQueue === start)]
             if nextQueue === start { return cycleFinding(from: start, through: steps, lastQueue: queue) }
             queue = nextQueue
@@ -157,7 +158,7 @@ extension Auditor {
             remedy: "Route such messages to a queue without a dead-letter exchange.")
     }
 
-    /// A finding if every target queue of the route can lose messages in a way that the source `queue` cannot.
+    /// A finding if `queue` dead-letters only into queues that are less safe than it is.
     private func unsafeTargetFinding(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]])
         -> Finding?
     {
@@ -193,7 +194,7 @@ extension Auditor {
         return losesWhenFull ? "is full" : nil
     }
 
-    /// For each rule, the event in which a queue with that finding loses the dead letters that it holds.
+    /// When a queue that breaks a rule loses its messages, worded to complete "… are lost when that queue".
     private static let weaknesses: [Rule: String] = [
         .transientQueue: "is lost in a restart", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
@@ -212,6 +213,6 @@ extension Auditor {
                 + (queue.wantsAtLeastOnce ? ": at-least-once has no effect without reject-publish." : "."),
             remedy: "Set dead-letter-strategy to at-least-once and overflow to reject-publish."
                 + (queue.dropsHead ? " The full queue then refuses messages instead of dead-lettering them." : ""),
-            changes: atLeastOnce(for: queue).map { addingPolicySettings($0, to: queue) } ?? [])
+            changes: atLeastOnceSettings(for: queue).map { addingPolicySettings($0, to: queue) } ?? [])
     }
 }

@@ -25,8 +25,8 @@ extension Auditor {
         }
     }
 
-    /// A finding whose path begins at the exchange and continues with the steps `behind` it. The loss is marked at the
-    /// exchange, unless one of those steps is marked.
+    /// A finding whose path begins at the exchange and continues with the steps `behind` it. The exchange is shown as
+    /// the weak step, unless one of those steps is.
     private func finding(
         _ rule: Rule, _ severity: Severity, _ exchange: ExchangeInfo, behind: [Path.Step], loss: String, remedy: String,
         changes: [FixStep] = [], queues: [QueueID] = []
@@ -80,8 +80,8 @@ extension Auditor {
     /// A finding if the exchange names an alternate exchange that is missing or leads to no queue.
     private func brokenAlternateFinding(for exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
-        // A policy that matches all exchanges also sets an alternate on the alternate exchange itself and on unused
-        // `amq.*` exchanges, so skip those. Also skip a fanout with bindings, which routes every message.
+        // A catch-all policy makes the alternate exchange its own alternate, and also reaches the unused `amq.*`
+        // exchanges. Neither is worth reporting. Nor is a fanout with bindings, which never needs its alternate.
         guard let name = exchange.alternate, name.exact != info.name.exact else { return nil }
         let isUnusedStandardExchange = info.name.hasPrefix("amq.") && exchange.bindings.isEmpty
         let routesEveryMessage = exchange.type == "fanout" && !exchange.bindings.isEmpty

@@ -22,12 +22,14 @@ extension Auditor {
 
     /// A finding if a durable classic queue holds bytes that are not persistent.
     private func transientMessagesFinding(for queue: AuditedQueue) -> Finding? {
+        guard queue.kind == .classic, !collectsLog(queue) else { return nil }
         // Compare byte counts rather than `messages` and `messages_persistent`. RabbitMQ keeps those two in different
         // tables that may be updated at different times, whereas both byte counts are in the same table.
-        guard queue.kind == .classic, !collectsLog(queue), let totalBytes = queue.info.messageBytes,
-            let persistentBytes = queue.info.messageBytesPersistent,
-            totalBytes > persistentBytes, persistentBytes >= 0
-        else { return nil }
+        guard let totalBytes = queue.info.messageBytes, let persistentBytes = queue.info.messageBytesPersistent else {
+            return nil
+        }
+        let hasTransientBytes = totalBytes > persistentBytes && persistentBytes >= 0
+        guard hasTransientBytes else { return nil }
         return finding(
             .transientMessages, .critical, queue,
             loss:
@@ -90,9 +92,9 @@ extension Auditor {
             // For a dead-letter queue, reject-publish does not help, because most source queues ignore the nack.
             remedy = "Remove the limit: a full queue also loses the dead letters that it refuses."
             changes = []
-        } else if let conflict = deadLetterConflict(of: queue) {
+        } else if let advice = deadLetterPolicyAdvice(of: queue) {
             // A policy was meant to give this queue a dead-letter exchange, so the fix applies that exchange.
-            remedy = conflict
+            remedy = advice
             changes = addingDeadLetters(to: queue)
         } else {
             remedy = "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange."
@@ -112,7 +114,7 @@ extension Auditor {
             loss: ttl == 0
                 ? "A message is dropped unless a consumer takes it at once."
                 : "A message that waits longer than \(ttl.asDuration) is dropped.",
-            remedy: deadLetterConflict(of: queue)
+            remedy: deadLetterPolicyAdvice(of: queue)
                 ?? "Add a dead-letter exchange, unless old messages are worthless.",
             changes: addingDeadLetters(to: queue))
     }
@@ -146,7 +148,7 @@ extension Auditor {
         if sources.isEmpty {
             return finding(
                 .deliveryLimit, .warning, queue, loss: "A message \(fate)",
-                remedy: deadLetterConflict(of: queue) ?? "Add a dead-letter exchange.",
+                remedy: deadLetterPolicyAdvice(of: queue) ?? "Add a dead-letter exchange.",
                 changes: addingDeadLetters(to: queue))
         }
         let overLimitLoss = lossOnArrival(from: sources, overLimit: limit)
@@ -172,7 +174,10 @@ extension Auditor {
         // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
         let keepsCount = snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
         guard keepsCount else { return nil }
-        let sourceOverLimit = sources.first { ($0.deliveryLimit ?? -1) >= limit }
+        let sourceOverLimit = sources.first { source in
+            guard let sourceLimit = source.deliveryLimit else { return false }
+            return sourceLimit >= limit
+        }
         return sourceOverLimit.map {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
                 + "It is dropped as soon as a client puts it back, even one that only browses."
@@ -186,7 +191,7 @@ extension Auditor {
 
     /// Explains why a queue has no dead-letter exchange although a policy that sets one matches it, and how to fix
     /// that. Returns nil if there is no such policy.
-    func deadLetterConflict(of queue: AuditedQueue) -> String? {
+    func deadLetterPolicyAdvice(of queue: AuditedQueue) -> String? {
         // `ignoredPolicy` has only the dead-letter keys, so look up the original for its other settings.
         guard let ignoredPolicy = deadLetterPolicy(of: queue),
             let completePolicy = snapshot.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })
@@ -210,20 +215,20 @@ extension Auditor {
         if let ignoredPolicy = deadLetterPolicy(of: queue) {
             return addingPolicySettings(ignoredPolicy.definition, to: queue)
         }
-        // The default exchange routes by the target's name, and a policy cannot override a key that is an argument.
+        // The fix needs the new queue's name as the dead-letter routing key, but a policy cannot override an argument.
         guard !queue.hasArgument("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
         var settings: [String: JSONValue] = [
             "dead-letter-exchange": "", "dead-letter-routing-key": .string(target.name),
         ]
-        settings.merge(atLeastOnce(for: queue) ?? [:]) { _, new in new }
+        settings.merge(atLeastOnceSettings(for: queue) ?? [:]) { _, new in new }
         let policySteps = addingPolicySettings(settings, to: queue)
         return policySteps.isEmpty ? [] : addingSafeQueue(target) + policySteps
     }
 
     /// The policy settings for at-least-once dead-lettering. Nil if a policy cannot enable it for this queue, or if the
     /// queue now dead-letters its overflow, which the required `reject-publish` would stop.
-    func atLeastOnce(for queue: AuditedQueue) -> [String: JSONValue]? {
+    func atLeastOnceSettings(for queue: AuditedQueue) -> [String: JSONValue]? {
         guard queue.kind == .quorum, !queue.dropsHead else { return nil }
         let declaresOtherStrategy = !queue.wantsAtLeastOnce && queue.hasArgument("dead-letter-strategy")
         if declaresOtherStrategy { return nil }

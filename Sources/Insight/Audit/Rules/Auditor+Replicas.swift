@@ -33,6 +33,7 @@ extension Auditor {
         guard let memberCount = memberCount(of: queue), memberCount > 0 else { return nil }
         let members = queue.info.members ?? []
         let offlineMembers = members.filter { queue.info.online?.contains($0) == false }
+        // If members are down, the remedy is to start them, not to add more.
         let additions = offlineMembers.isEmpty ? addingMembers(to: queue, memberCount: memberCount) : []
         let addCommand = queue.kind == .quorum ? "rabbitmq-queues add_member" : "rabbitmq-streams add_replica"
         let growthAdvice = "Give it three members on three nodes (\(addCommand))."

@@ -5,11 +5,11 @@ import WarrenTopology
 struct Auditor {
     let snapshot: BrokerSnapshot
     let policies: PolicyIndex
-    /// The policies that set a dead-letter exchange, reduced to their dead-letter keys so that no other key can stop
-    /// them from matching a queue. Used to find a policy that was meant for a queue but is not in effect.
+    /// The policies that set a dead-letter exchange, used to find one that was meant for a queue but is not in effect.
+    /// Only their dead-letter keys are kept, because a key that the queue's type does not support would prevent a
+    /// match.
     let deadLetterPolicies: PolicyIndex
     let routing: RoutingTable
-    /// The queues that are audited.
     let queues: [AuditedQueue]
     let queuesByID: [QueueID: AuditedQueue]
     /// The queues that are not audited: exclusive queues, and queues of a type that a plugin provides.
@@ -83,15 +83,16 @@ struct Auditor {
         return allFindings
     }
 
-    /// A finding about a queue. Its path leads from the exchange of the queue's first binding to the queue, and on to
-    /// the steps `behind` it. Without such steps, the loss is marked at the queue, and the path ends at its consumers.
+    /// A finding about a queue. Its path is the exchange of the queue's first binding, the queue, and then the steps in
+    /// `behind`. If `behind` is nil, the queue is shown as the weak step, and the path ends at its consumers.
     func finding(
         _ rule: Rule, _ severity: Severity, _ queue: AuditedQueue, behind: [Path.Step]? = nil, loss: String,
         remedy: String, changes: @autoclosure () -> [FixStep] = []
     ) -> Finding {
         let consumerCount = consumers[queue.id]?.count ?? 0
         let consumerStep = Path.Step(.end, consumerCount == 0 ? "no consumer" : consumerCount.counting("consumer"))
-        let defaultEnd = snapshot.consumers == nil ? [] : [consumerStep]
+        let areConsumersKnown = snapshot.consumers != nil
+        let defaultEnd = areConsumersKnown ? [consumerStep] : []
         let bindings = routing.bindingsToQueue[queue.id] ?? []
         var via = bindings.first?.routingKey ?? ""
         if bindings.count > 1 {
@@ -165,7 +166,8 @@ struct Auditor {
     var liftedDeliveryLimit: Int {
         let runsOnlyVersion4 =
             !snapshot.nodes.isEmpty && snapshot.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
-        return snapshot.broker.product == .warren || runsOnlyVersion4 ? -1 : QueueBehaviour.unreachableDeliveryLimit
+        let understandsUnlimited = snapshot.broker.product == .warren || runsOnlyVersion4
+        return understandsUnlimited ? -1 : QueueBehaviour.unreachableDeliveryLimit
     }
 
     /// The steps that declare a queue for messages that would otherwise be lost, as safely as this broker allows. Empty

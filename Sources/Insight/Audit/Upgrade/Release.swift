@@ -21,17 +21,17 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
         (left.major, left.minor) < (right.major, right.minor)
     }
 
-    /// The release whose behaviour Warren's broker has.
+    /// The RabbitMQ release that Warren's embedded broker behaves like.
     static let ofWarren = Release(3, 10)
 
     /// The requirements that a cluster must meet before it is upgraded to a release.
     struct Demands {
         let release: Release
-        /// The oldest release from which it can be reached in one step.
+        /// The oldest release that can be upgraded directly to `release`.
         let oldestSource: Release
         /// The feature flags that are required from this release on.
         var flags: Set<String> = []
-        /// The rules that it introduces.
+        /// The rules that come into force with this release.
         var rules: [UpgradeRule] = []
         /// Instructions for manual checks, for changes whose impact cannot be seen through the management API.
         var manualChecks: [String] = []

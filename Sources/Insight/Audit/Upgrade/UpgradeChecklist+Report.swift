@@ -8,7 +8,6 @@ extension UpgradeChecklist {
     private static let withheldCommand =
         "No command is printed, because it could lose messages. Change the policies first, or confirm it in the console's :upgrade panel."
 
-    /// The lines of plain text.
     package var text: [String] {
         var lines = ["Upgrade checklist for \(source): \(title)"]
         if let path { lines.append(path) }

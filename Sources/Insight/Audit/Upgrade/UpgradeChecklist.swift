@@ -15,7 +15,7 @@ package struct UpgradeChecklist: Sendable {
         package let id: ObjectID
         /// What is particular to this object, as a clause without a full stop; may be empty.
         package var detail = ""
-        /// The clients that must change.
+        /// The client applications that must be changed before the upgrade.
         package var clients: [ClientIdentity] = []
         /// The fix that Warren offers; nil if there is no safe one, or if something else must be done first.
         package var fix: Fix?
@@ -41,8 +41,9 @@ package struct UpgradeChecklist: Sendable {
         case changes([FixStep])
     }
 
-    /// The broker's address, and its product with the versions of its nodes.
+    /// The broker's address, or the file's path.
     package let source: String
+    /// The product with the versions that its nodes run, such as "RabbitMQ 3.13.7".
     package let product: String
     package let from: Release
     /// The releases to upgrade through, ending with the goal. The checklist covers only the first of them. Empty if the
@@ -81,7 +82,8 @@ package struct UpgradeChecklist: Sendable {
                     : "Warren has no rules for an upgrade from \(product)")
         }
         // The first step may skip releases, and must meet their requirements too.
-        let demands = Release.table.filter { from < $0.release && $0.release <= (steps.first ?? from) }
+        let firstTarget = steps.first ?? from
+        let demands = Release.table.filter { from < $0.release && $0.release <= firstTarget }
         let finder = UpgradeFinder(
             snapshot, rules: Set(demands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)), goal: goal)
         // A broker that already runs the goal is checked only for feature flags that are still disabled.
@@ -125,7 +127,8 @@ package struct UpgradeChecklist: Sendable {
     /// Whether the upgrade will work, in a few words.
     package var verdict: String {
         let blockerCount = items.count { $0.rule.impact.severity > .note }
-        let reviewClause = items.count == blockerCount ? "" : ", \((items.count - blockerCount).grouped) to review"
+        let reviewCount = items.count - blockerCount
+        let reviewClause = reviewCount == 0 ? "" : ", \(reviewCount.grouped) to review"
         // If the broker already runs the goal, all items are feature flags.
         if steps.isEmpty, blockerCount > 0 {
             return "\(blockerCount.counting("feature flag")) to enable before the next upgrade"

@@ -15,11 +15,11 @@ struct UpgradeFinder {
 
     private let snapshot: UpgradeSnapshot
     private let auditor: Auditor
-    /// The rules that the releases of this step introduce.
+    /// The rules that come into force with the next step of the upgrade.
     private let rules: Set<UpgradeRule>
     private let requiredFlags: Set<String>
-    /// Whether any release up to the goal denies global QoS. Its users are looked for even if that release is several
-    /// steps away, because RabbitMQ 4.2 no longer reports them.
+    /// Whether any release up to the goal denies global QoS. Clients that use it are reported even if that release is
+    /// several upgrades away, because they can no longer be detected once the broker runs RabbitMQ 4.2.
     private let deniesGlobalQoS: Bool
 
     private var brokerSnapshot: BrokerSnapshot { snapshot.brokerSnapshot }
@@ -45,8 +45,7 @@ struct UpgradeFinder {
         ]
     }
 
-    /// The objects that a rule finds, in no special order. The first few rules decide for themselves whether they
-    /// apply. The others find nothing unless this step of the upgrade introduces them.
+    /// The objects that violate a rule, in no special order.
     func items(of rule: UpgradeRule) -> [Item] {
         switch rule {
         case .requiredFlag, .stableFlag: return flagItems.filter { $0.rule == rule }
@@ -59,6 +58,7 @@ struct UpgradeFinder {
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
             return mirroringPolicyItems(as: rule)
         case .unfinishedConversion: return unfinishedConversions
+        // The remaining rules apply only if they come into force with this step of the upgrade.
         case _ where !rules.contains(rule): return []
         case .experimentalKhepri:
             return snapshot.flags.filter { $0.name == "khepri_db" && $0.state == "enabled" }.map {
@@ -80,6 +80,7 @@ struct UpgradeFinder {
 
     private var oldPatchItems: [Item] {
         let outdatedNodes = nodes.filter { node in
+            // Only a 3.11 version is a plain number once this prefix is removed.
             guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
             return patch < Self.minPatchOf311
         }
@@ -180,8 +181,8 @@ struct UpgradeFinder {
             }.first
     }
 
-    /// The items for queues whose conversion has not finished, as its remaining temporary queue shows. A conversion
-    /// that is still running needs no fix.
+    /// The items for unfinished conversions to quorum queues, which are recognised by their temporary queue. A
+    /// conversion that is still running needs no fix.
     private var unfinishedConversions: [Item] {
         brokerSnapshot.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
             let names = ConversionNames(temporary.id)
@@ -198,9 +199,8 @@ struct UpgradeFinder {
         }
     }
 
-    /// The items for policies with `ha-mode`. Removing the mirroring keys is offered only once every convertible queue
-    /// that the policy mirrors has been converted, and only if its other keys cannot affect the temporary queue of a
-    /// conversion.
+    /// The items for policies with `ha-mode`. The fix removes the mirroring keys. It is offered only when the policy
+    /// mirrors no queue that could still be converted, and no conversion in its vhost is unfinished.
     private func mirroringPolicyItems(as rule: UpgradeRule) -> [Item] {
         let unconvertedCounts = convertibleQueueCountsByPolicy
         let unfinishedQueueByVhost = Dictionary(
@@ -245,9 +245,9 @@ struct UpgradeFinder {
 
     /// Why a policy will still not apply to quorum queues once its mirroring keys are removed; nil if it will.
     private func reasonNotToApplyToQuorumQueues(of policy: PolicyInfo) -> String? {
-        let reasons =
-            (policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"])
-            + policy.settings(lackedBy: .quorum, in: PolicyTable(brokerSnapshot.broker))
+        let wrongTarget: [String] = policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"]
+        let unsupportedSettings = policy.settings(lackedBy: .quorum, in: PolicyTable(brokerSnapshot.broker))
+        let reasons = wrongTarget + unsupportedSettings
         guard !policy.definition.isEmpty, !reasons.isEmpty else { return nil }
         return "it will still not apply to quorum queues, because of \(reasons.joined(separator: ", "))"
     }
@@ -268,7 +268,7 @@ struct UpgradeFinder {
                 changes = deadEnd?.changes ?? []
             } else {
                 item.detail = "has no dead-letter exchange, so such messages will be dropped"
-                item.ownRemedy = auditor.deadLetterConflict(of: queue)
+                item.ownRemedy = auditor.deadLetterPolicyAdvice(of: queue)
                 // Do not give a queue that is itself a dead-letter queue yet another dead-letter queue.
                 changes = sources[queue.id] == nil ? auditor.fixIfOfferable(auditor.addingDeadLetters(to: queue)) : []
             }

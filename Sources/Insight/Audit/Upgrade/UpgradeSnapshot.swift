@@ -22,7 +22,8 @@ package struct UpgradeSnapshot: Sendable {
                 "the checklist",
                 reason: #"the file does not name its release; add a field such as "rabbit_version": "3.13.7""#)
         }
-        guard let release = broker.product == .warren ? .ofWarren : Release(versions[0]) else {
+        let oldestRelease: Release? = broker.product == .warren ? Release.ofWarren : Release(versions[0])
+        guard let release = oldestRelease else {
             throw .notBegun("the checklist", reason: "the broker does not report its version")
         }
         self.release = release
@@ -44,7 +45,8 @@ package struct UpgradeSnapshot: Sendable {
         }
     }
 
-    /// Reads all vhosts, because an upgrade affects all of them. A list that the user may not read becomes a gap.
+    /// Reads all vhosts, because an upgrade affects all of them. Lists that the user may not read are noted as
+    /// unchecked.
     /// - Throws: If a request fails, or as ``init(_:)``.
     package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> UpgradeSnapshot {
         var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))

@@ -5,7 +5,7 @@ import WarrenPOSIX
 package struct ActionLog: Sendable {
     package var file: URL
 
-    /// Creates a log. The file and its directory are created when the first line is written.
+    /// The file and its directory are not created until the first line is written.
     package init(file: URL) { self.file = file }
 
     /// `$XDG_STATE_HOME/warren/actions.jsonl`, by default under `~/.local/state`
@@ -35,7 +35,7 @@ package struct ActionLog: Sendable {
         return interruptedMoves
     }
 
-    /// Reads the last ``readBytes`` of the log. An interrupted move that is older is assumed to have been reported.
+    /// Reads only the last ``readBytes`` of the log. Any interrupted move before that is assumed to have been reported.
     private func readNewestLines() throws -> Data {
         let handle = try FileHandle(forReadingFrom: file)
         defer { try? handle.close() }
@@ -51,7 +51,7 @@ package struct ActionLog: Sendable {
             // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
             // fields.
             guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
-            // Any later record of a move by the same process supersedes that process's earlier start record.
+            // Only the latest move record of each process counts. If that is a start record, the move did not finish.
             unfinishedMoves.removeAll { $0.process == record.process }
             if record.outcome == .requested { unfinishedMoves.append(record) }
         }

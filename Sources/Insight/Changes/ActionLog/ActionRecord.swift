@@ -3,7 +3,6 @@ package import WarrenManagementModel
 
 /// One line of the action log: a change and its result.
 package struct ActionRecord: Codable, Hashable, Sendable {
-    /// The state of a change.
     package enum Outcome: String, Codable, Sendable {
         /// About to be sent to the broker.
         case requested
@@ -32,14 +31,12 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var settings: [String: JSONValue]
     /// Id of the process that made the change.
     package var process: Int32
-    /// The state of the change.
     package var outcome: Outcome
     /// How many messages were removed, read or moved, if the broker reported it.
     package var count: Int?
     /// Why the change failed or did not finish; nil if there was no error.
     package var error: String?
-    /// Descriptions of the messages that the broker may have dropped because of the change, and of where a copy of them
-    /// is.
+    /// Says which messages the broker may have dropped because of the change, and where a copy of them is kept.
     package var atRisk: [String]?
 
     /// The record of a change about to be sent.
@@ -64,9 +61,11 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     }
 
     /// Whether the change moves messages, and so may leave duplicates if the process is killed. This includes a
-    /// restore, and a save that removes the messages from their queue. The setting "keeps" is ``MoveOrder/keeps``,
-    /// which is true for a copy.
-    var isMove: Bool { settings["keeps"] == .bool(false) }
+    /// restore, and a save that removes the messages from their queue.
+    var isMove: Bool {
+        // "keeps" is logged as true for a copy of messages, and as false for a move.
+        settings["keeps"] == .bool(false)
+    }
 
     /// The end record of a change whose process was killed.
     package func interrupted(at time: Date) -> ActionRecord {

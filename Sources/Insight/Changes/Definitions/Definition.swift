@@ -42,9 +42,8 @@ package struct Definition: Hashable, Sendable {
         }
 
         package static func < (left: ID, right: ID) -> Bool {
-            guard left.kind == right.kind, left.vhost.exact == right.vhost.exact else {
-                return (left.kind.rawValue, left.vhost.exact) < (right.kind.rawValue, right.vhost.exact)
-            }
+            if left.kind != right.kind { return left.kind.rawValue < right.kind.rawValue }
+            if left.vhost.exact != right.vhost.exact { return left.vhost.exact < right.vhost.exact }
             return left.names.lexicographicallyPrecedes(right.names) { $0.exact < $1.exact }
         }
     }
@@ -70,7 +69,6 @@ package struct Definition: Hashable, Sendable {
         self.content = content
     }
 
-    /// The item's name for display.
     package var title: String {
         switch content {
         case .binding(let binding):
@@ -159,7 +157,7 @@ extension BrokerDefinitions {
 }
 
 extension Definition {
-    /// The names of the settings of a vhost, besides its limits.
+    /// The names under which a vhost's description, tags and default queue type appear as items.
     static let description = "description"
     static let tags = "tags"
     static let defaultQueueType = "default queue type"
@@ -243,7 +241,7 @@ extension Definition {
     fileprivate static func of(_ policy: BrokerDefinitions.Policy, in vhost: String?) -> Definition {
         var policy = policy
         policy.vhost = vhost
-        // LavinMQ imports no policy without these fields.
+        // Fill in the defaults, because LavinMQ does not import a policy that lacks either field.
         policy.appliesTo = policy.appliesTo ?? "all"
         policy.priority = policy.priority ?? 0
         let policyFields: [String: JSONValue?] = [

@@ -66,8 +66,8 @@ extension DefinitionsComparison {
         var vhosts: [ExactName: VhostMetadata] = [:]
         for item in sentItems {
             guard case .setting(.vhost(let source)) = item.content else { continue }
-            // Each item changes one setting. Apply it to the result of the earlier items, or else to the broker's
-            // vhost, or else to a new one.
+            // Each item changes one setting. Start from the broker's vhost, or a new one if it has none, and keep the
+            // changes that earlier items have made.
             var vhost = VhostMetadata(name: source.name)
             if case .setting(.vhost(let storedVhost))? = brokerItems[Definition.ID(.vhost, source.name)]?.content {
                 vhost = storedVhost
@@ -126,14 +126,16 @@ private struct ImportBatches {
         // Send policies in order of descending priority. Otherwise a limit in a lower-priority policy would briefly
         // apply to queues that it is not meant for.
         let policyImports = policiesByPriority.sorted { $0.key > $1.key }.map(\.value)
-        for part in [mainImport] + policyImports where part != BrokerDefinitions() {
+        let emptyImport = BrokerDefinitions()
+        for part in [mainImport] + policyImports where part != emptyImport {
             try await endpoint.add(part, vhost: nil)
         }
         try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
         if parameterImport.parameters != nil { try await endpoint.add(parameterImport, vhost: nil) }
         // Change the current user last, because the broker may refuse every request after that.
-        try await endpoint.set(
-            lateSettings.filter { $0.id.kind != .user } + lateSettings.filter { $0.id.kind == .user })
+        let limits = lateSettings.filter { $0.id.kind != .user }
+        let currentUser = lateSettings.filter { $0.id.kind == .user }
+        try await endpoint.set(limits + currentUser)
     }
 }
 

@@ -5,7 +5,7 @@ package import WarrenManagementModel
 extension DefinitionsComparison {
     /// The differences under a heading for each verdict, then the notes and the summary.
     package var lines: [String] {
-        // A heading's index is the rank of its verdict.
+        // The headings are in the order of `Difference.Verdict.label.rank`.
         let headings = [
             "An import adds:", "An import changes (here → source):", "An import cannot change (here → source):",
             "Only on this broker; an import keeps them:",

@@ -3,7 +3,6 @@ package import WarrenManagementModel
 
 /// The differences between a broker and a source of definitions. An import sends these differences and nothing else.
 package struct DefinitionsComparison: Hashable, Sendable {
-    /// What is compared.
     package struct Request: Hashable, Sendable {
         package let source: DefinitionsSource
         package let vhost: String?
@@ -31,7 +30,6 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     package let request: Request
     package let broker: EndpointCapabilities
-    /// The items of the broker.
     package let brokerItems: [Definition.ID: Definition]
     /// The differences, sorted by verdict, kind, vhost and name.
     package private(set) var differences: [Difference] = []
@@ -40,7 +38,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// The users whose password hashes differ between the two sides. Hashes are salted, so the passwords may be the
     /// same.
     private var saltedUsers: [String] = []
-    /// The users that either side has from Warren's option `--user`. They are not compared.
+    /// The users that were created with Warren's `--user` option, on either side. They are not compared.
     private let unexportedUsers: [String]
 
     /// Compares the request's source with `here`, the definitions of the broker that an import would change.
@@ -52,6 +50,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         self.broker = broker
         brokerItems = here.definitions.items()
         unexportedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
+        // The items of a single vhost's export name no vhost, so they are placed in the requested one.
         let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
         // A source without a list for some kind of item says nothing about the broker's items of that kind.
         let comparableBrokerIDs = brokerItems.keys.filter { source.has($0.kind) }
@@ -89,6 +88,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             var new = sourceItems[id]
             adjustForImport(&old, &new, after: sentItems)
             guard var difference = Difference(here: old, source: new) else {
+                // The two sides have the same item.
                 equalCount += 1
                 continue
             }
@@ -110,9 +110,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         case (.setting(.user(let stored))?, .setting(.user(var user))?):
             let passwordMayDiffer = user.password != nil || user.passwordHash != stored.passwordHash
             guard passwordMayDiffer else { return }
-            // Salted hashes differ even for equal passwords, so keep the broker's password unless the user asked to
-            // import passwords. In that case, add a placeholder field so that the change shows as a difference.
             if !request.takesPasswords {
+                // Salted hashes differ even for equal passwords, so keep the broker's password.
                 saltedUsers.append(user.name)
                 user.password = nil
                 user.passwordHash = stored.passwordHash
@@ -120,6 +119,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
                 new?.content = .setting(.user(user))
                 new?.fields["login"] = old?.fields["login"]
             } else if old?.fields["login"] == new?.fields["login"] {
+                // Hashes are not among the compared fields, so add a field that makes the two sides differ.
                 old?.fields["hash"] = "this broker's"
                 new?.fields["hash"] = "the source's"
             }
@@ -142,15 +142,16 @@ package struct DefinitionsComparison: Hashable, Sendable {
         return (sent[setting] ?? brokerItems[setting])?.fields["value"]?.stringValue ?? "classic"
     }
 
-    /// Sets `x-queue-type`, but does not add "classic" where that is the default. RabbitMQ 4 adds that argument by
-    /// itself, and on 3.10 it would make the broker refuse a client that declares the queue without it.
+    /// Sets `x-queue-type`, except for a classic queue in a vhost whose default type is classic. There RabbitMQ 4 adds
+    /// the argument itself, while 3.10 would then refuse clients that declare the queue without it.
     private static func setTypeArgument(
         of queue: inout BrokerDefinitions.Declaration, to type: String, defaultType: String
     ) {
         if type != "classic" || defaultType != "classic" {
             queue.arguments["x-queue-type"] = .string(type)
         } else if queue.type != nil {
-            // An export with a `type` field is from 3.13 or later, where the broker may have added the argument.
+            // A `type` field means an export from 3.13 or later. That broker may have added the argument itself, so the
+            // import leaves it out.
             queue.arguments["x-queue-type"] = nil
         }
     }
@@ -216,13 +217,12 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     // MARK: Summary
 
-    /// Whether the two sides have the same definitions.
     package var isEqual: Bool { differences.isEmpty }
 
     /// The number of differences that an import sends.
     package var sentCount: Int { differences.count(where: \.isSent) }
 
-    /// The number of differences that an import cannot remove.
+    /// The number of items that are new or different in the source, but cannot be imported.
     package var blockedCount: Int { differences.count { if case .blocked = $0.verdict { true } else { false } } }
 
     /// The counts in one line: "3 to add, 1 to change, 40 equal".

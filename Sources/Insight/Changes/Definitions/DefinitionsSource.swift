@@ -35,9 +35,10 @@ package struct DefinitionsSource: Hashable, Sendable {
         let endpoint = try endpoint.configuring
         var source = DefinitionsSource(
             name: endpoint.address, definitions: try await endpoint.definitions(vhost: vhost))
-        if vhost != nil { source = source.withoutVhosts }
-        source.correctExport(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: vhost == nil)
-        guard vhost == nil else { return source }
+        let isWholeBroker = vhost == nil
+        if !isWholeBroker { source = source.withoutVhosts }
+        source.correctExport(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: isWholeBroker)
+        guard isWholeBroker else { return source }
         let settings = try await endpoint.settings([.user, .vhost], vhost: nil, name: nil)
         // RabbitMQ 3.10 exports only the names of vhosts.
         source.definitions.vhosts = settings.vhosts
@@ -191,9 +192,10 @@ package struct DefinitionsSource: Hashable, Sendable {
     private static var lastError: String { String(cString: strerror(errno)).lowercased() }
 }
 
-/// Another broker, as a user names it to compare definitions.
+/// A second broker whose definitions are compared with those of the console's own broker.
 package struct OtherBroker: Hashable, Sendable {
-    /// Reads the definitions of another broker. The program provides it, because the console has no HTTP client.
+    /// Reads the definitions of another broker. The executable supplies this function, because the console's modules
+    /// have no HTTP client.
     package typealias Reader = @Sendable (OtherBroker) async throws(EndpointError) -> DefinitionsSource
 
     /// The name of a context, or the URL of a management API.
@@ -201,13 +203,11 @@ package struct OtherBroker: Hashable, Sendable {
     /// The user name to log in with if `name` is a URL; nil for guest. The credentials of the console's own broker are
     /// never sent to the other broker.
     package var user: String?
-    /// The password for a URL.
     package var password: String?
 
     /// Whether ``name`` is a URL rather than the name of a context.
     package var isURL: Bool { name.contains("://") }
 
-    /// A context by its name, or a URL with its login.
     package init(name: String, user: String?, password: String?) {
         self.name = name
         self.user = user

@@ -83,7 +83,7 @@ package struct Difference: Hashable, Sendable {
         fields.map { text(of: $0) }.joined(separator: isInBoth ? "; " : " ")
     }
 
-    /// One field of ``details``. The field "value" is all that its item has, so it is shown without its name.
+    /// Formats one field for ``details``. A field called "value" is its item's only field, so its name is left out.
     private func text(of field: Field) -> String {
         let showsName = field.name != "value"
         guard isInBoth else {

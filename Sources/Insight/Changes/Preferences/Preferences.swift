@@ -19,9 +19,9 @@ package struct Preferences: Hashable, Sendable, Codable {
     /// For each panel name, the identifiers of the chosen columns from left to right. Files from before version 0.4
     /// have the columns' titles instead.
     package var columns: [String: [String]]
-    /// The sort order, by the name of the panel.
+    /// The keys are the names of the panels.
     package var orders: [String: Order]
-    /// The muted problems, by the name of the broker. Nil in the file of an earlier version.
+    /// The muted problems, by the name of the broker. Nil if the file has no such entry, as in earlier versions.
     package var mutes: [String: Mutes]?
 
     package init(theme: String? = nil, columns: [String: [String]] = [:], orders: [String: Order] = [:]) {

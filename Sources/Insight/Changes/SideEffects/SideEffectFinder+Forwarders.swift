@@ -3,8 +3,8 @@ import WarrenTopology
 
 /// What changes do to shovels and federation links, as seen on RabbitMQ 4.3.6.
 extension SideEffectFinder {
-    /// Records the effects of stopping these forwarders gracefully, whether or not they restart. A forwarder that is
-    /// not connected is skipped, because it holds no messages and cannot delete its backlog.
+    /// Records the effects of stopping these shovels and federation links gracefully, whether or not they restart.
+    /// One that is not connected is skipped, because it holds no messages and cannot delete its backlog.
     mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
         for forwarder in forwarders where forwarder.isConnected != false {
             let mayDeleteBacklog = forwarder.deletesBacklog != false
@@ -61,10 +61,9 @@ extension SideEffectFinder {
     {
         let oldShovels = forwarders.shovels.filter { $0.id == id }
         try stop(oldShovels)
-        if let source = Forwarders(parameters: [parameter]).shovels.first?.source, source.isQueue,
-            source != oldShovels.first?.source
-        {
-            warn(.shovelDrains(source: source.title), of: id.name)
+        let newShovel = Forwarders(parameters: [parameter]).shovels.first
+        if let newSource = newShovel?.source, newSource.isQueue, newSource != oldShovels.first?.source {
+            warn(.shovelDrains(source: newSource.title), of: id.name)
         }
     }
 
@@ -127,8 +126,8 @@ extension SideEffectFinder {
             }
         }
         guard let target = endIfDeleted(shovel.destination) else { return }
-        // If the deleted object is the shovel's local source, a remote destination of the same name is on another
-        // broker, and is not affected.
+        // A remote destination matches a deleted object only by name. If the shovel's local source is deleted, assume
+        // that this is that object, and that the destination is its namesake on another broker.
         if let source, source.isLocal, !target.isLocal { return }
         warn(warning(for: shovel, without: target), of: shovel.id.name)
     }

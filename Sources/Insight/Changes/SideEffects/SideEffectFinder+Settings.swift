@@ -28,6 +28,7 @@ extension SideEffectFinder {
         switch id.kind {
         case .operatorPolicy: try apply(.clearPolicy(ObjectID(vhost: id.vhost, name: id.name), isOperator: true))
         case .user: closedConnections += try topology.connections().filter { $0.user.exact == id.name.exact }
+        // Removing a permission has the same effect as an empty expression, which allows nothing.
         case .permission: try warnOfWriteRestriction(for: id.name, in: id.vhost, to: "")
         case .vhost, .topicPermission, .userLimit, .vhostLimit, .globalParameter, .tracing: break
         }

@@ -29,7 +29,8 @@ struct SideEffectFinder {
     /// The moves and conversions among the changes. ``SideEffectReader`` adds their effects from their plans.
     private(set) var moves: [MoveOrder] = []
     private(set) var conversions: [TopologyExcerpt.Conversion] = []
-    /// The closed connections and converted queues, which are evaluated together once all changes are known.
+    /// The connections that the changes close, and the queues that they convert. Their effects are computed only once
+    /// all changes are known.
     var closedConnections: [ConnectionInfo] = []
     private var convertedQueues: [QueueID] = []
     /// The new ready counts and the new rules of the queues that the changes affect.
@@ -62,7 +63,9 @@ struct SideEffectFinder {
         case .deleteQueue(let id): try delete(queues: [id])
         case .convertQueue(let id): convertedQueues.append(id)
         case .declareExchange(let id, let settings): declare(id, settings)
-        case .deleteExchange(let id): try remove(try delete(exchange: id))
+        case .deleteExchange(let id):
+            let bindingsOfExchange = try delete(exchange: id)
+            try remove(bindingsOfExchange)
         case .bind(let binding): edits.newBindings.append(binding)
         case .unbind(let binding): try unbind(binding)
         case .publish(let exchange, let key): batches.append(Batch(exchange: exchange, key: key, count: 1))
@@ -81,13 +84,11 @@ struct SideEffectFinder {
         case .deleteVhost(let name): try findForwarders(ofDeletedVhost: name)
         // Purged messages are not dead-lettered.
         case .purgeQueue: break
-        // These change no declaration that others use. What a fault does follows from the state of the nodes
-        // (`FaultImpact`).
+        // These changes alter no declaration that others use. `FaultImpact` predicts the effects of a fault.
         case .rearrangeReplicas, .enableFeatureFlag, .injectFault, .testTraffic: break
         }
     }
 
-    /// Records that a warning applies to the queue, exchange or other object with this name.
     mutating func warn(_ warning: SideEffects.Warning, of name: String) {
         effects.warnings[warning, default: []].insert(name)
     }
@@ -95,10 +96,12 @@ struct SideEffectFinder {
     // MARK: Declarations
 
     private mutating func declare(_ id: QueueID, _ settings: QueueSettings) throws(Part) {
-        guard try topology.settings(of: id) == nil else {
-            return effects.planDetails.append("\(id.name) already exists, and keeps the arguments that it has now.")
+        let alreadyExists = try topology.settings(of: id) != nil
+        if alreadyExists {
+            effects.planDetails.append("\(id.name) already exists, and keeps the arguments that it has now.")
+        } else {
+            edits.newQueues[id] = QueueInfo(id, settings)
         }
-        edits.newQueues[id] = QueueInfo(id, settings)
     }
 
     private mutating func declare(_ id: ObjectID, _ settings: ExchangeSettings) {
@@ -263,18 +266,20 @@ struct SideEffectFinder {
         if consumers.contains(where: { $0.ackRequired != false }) { warn(.returnAtDeliveryLimit, of: id.name) }
     }
 
-    /// Records an exclusive queue as deleted if its owner is one of the closed connections. Such a queue is on its
-    /// owner's node and only the owner can consume from it, so a consumer identifies the owner.
+    /// Records an exclusive queue as deleted if its owner is one of the closed connections.
     private mutating func delete(
         exclusive queue: QueueInfo, consumedBy consumers: [ConsumerInfo], ifOwnerIsAmong connections: [ConnectionInfo]
     ) throws(Part) {
-        let onSameNode = connections.filter { $0.node == nil || queue.node == nil || $0.node == queue.node }
-        guard !onSameNode.isEmpty else { return }
+        // An exclusive queue is always on the same node as its owner.
+        let possibleOwners = connections.filter { $0.node == nil || queue.node == nil || $0.node == queue.node }
+        guard !possibleOwners.isEmpty else { return }
+        // Only the owner can consume from the queue, so any consumer identifies the owner.
         var owner = consumers.compactMap(\.channelDetails?.connectionName).first
         if owner == nil { owner = try topology.owner(of: queue) }
         if owner == nil { warn(.unknownOwner, of: queue.name) }
-        if onSameNode.contains(where: { $0.name == owner }), let figures = try topology.queueWithStatistics(queue.id) {
-            effects.exclusiveQueues.append(figures)
+        let isOwnerClosed = possibleOwners.contains { $0.name == owner }
+        if isOwnerClosed, let measuredQueue = try topology.queueWithStatistics(queue.id) {
+            effects.exclusiveQueues.append(measuredQueue)
         }
     }
 
@@ -305,8 +310,11 @@ struct SideEffectFinder {
         let isDeletedFirst = try topology.broker().product == .rabbitMQ && queue.autoDelete == true
         let deadLettersExcess = rules.deadLetterExchange != nil && !isDeletedFirst
         if edits.deletedQueues.contains(id), !deadLettersExcess { return }
-        // A prefetch count of 0 means no limit.
-        let prefetchLimits = consumers.map { consumer in consumer.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }
+        let prefetchLimits = consumers.map { consumer -> Int in
+            // A prefetch count of 0 means no limit.
+            guard let prefetch = consumer.prefetchCount, prefetch > 0 else { return .max }
+            return prefetch
+        }
         // The consumers hold at most their prefetch limits, and no more than the queue has unacknowledged.
         let requeuedCount = min(prefetchLimits.saturatedSum, queue.messagesUnacknowledged ?? 0)
         if requeuedCount > 0 { try add(requeuedCount, to: queue, rules, isExact: false) }
@@ -316,7 +324,8 @@ struct SideEffectFinder {
 
     /// Records the effects of the policies that the changes set or clear.
     private mutating func applyPolicies() throws(Part) {
-        // Every missing part makes the finder start over, so request all lists before matching any pattern.
+        // A list that has not been read yet makes the whole prediction start over once it has been fetched. So require
+        // all lists first, to avoid matching the policies' patterns again and again.
         for vhost in edits.vhostsWithNewPolicies { try topology.requireLists(of: vhost) }
         for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost) }
     }
@@ -369,8 +378,8 @@ struct SideEffectFinder {
         }
     }
 
-    /// Warns if a policy starts to apply to a quorum queue because it loses `ha-mode`. A policy with that key does
-    /// not apply to a quorum queue at all.
+    /// Warns if a policy starts to apply to a quorum queue because `ha-mode` is removed from that policy. The broker
+    /// never applies a policy with that key to a quorum queue.
     private mutating func warnIfNewlyApplied(
         _ policy: String?, to queue: QueueInfo, replacing mirrorPolicies: [PolicyInfo]
     ) {
@@ -398,8 +407,8 @@ struct SideEffectFinder {
     private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID) {
         guard let old, old != new else { return }
         let oldPolicyKey = TopologyEdits.PolicyKey(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)
-        guard edits.policies[oldPolicyKey] == nil else { return }
-        warn(.policyReplaced(old), of: object.name)
+        let isOldPolicyEdited = edits.policies[oldPolicyKey] != nil
+        if !isOldPolicyEdited { warn(.policyReplaced(old), of: object.name) }
     }
 
     /// Warns if the new rules shorten a queue's message TTL or its own expiry, or may shorten a stream's retention.
@@ -459,10 +468,10 @@ struct SideEffectFinder {
     private mutating func deadLetter(
         _ batch: Batch, from queue: QueueInfo, updating overflow: inout SideEffects.Overflow
     ) throws(Part) {
-        let certaintyByQueue = try targets(of: batch).filter { $0.key != queue.id }
-        overflow.isDeadLettered = !certaintyByQueue.isEmpty
-        let hasUncertainTarget = certaintyByQueue.values.contains(false)
-        let hasCertainTarget = certaintyByQueue.values.contains(true)
+        let otherTargets = try targets(of: batch).filter { id, _ in id != queue.id }
+        overflow.isDeadLettered = !otherTargets.isEmpty
+        let hasUncertainTarget = otherTargets.values.contains { isCertain in !isCertain }
+        let hasCertainTarget = otherTargets.values.contains { isCertain in isCertain }
         if hasUncertainTarget { overflow.isExact = false }
         if overflow.isDeadLettered, !hasCertainTarget { warn(.unknownRoute, of: queue.name) }
         batches.append(batch)
@@ -560,7 +569,7 @@ extension QueueInfo {
 }
 
 extension ConsumerInfo {
-    /// Whether the connection is not reported yet, because RabbitMQ lists a consumer before it knows its channel.
+    /// RabbitMQ can list a new consumer before it knows the consumer's channel and connection.
     fileprivate var hasUnknownConnection: Bool { channelDetails?.connectionName == nil }
 }
 

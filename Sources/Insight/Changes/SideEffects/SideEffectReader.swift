@@ -35,7 +35,8 @@ struct SideEffectReader {
             }
         }
         effects.notChecked.formUnion(topology.unreadable)
-        // Drop the delivery-limit findings, because the conversion's plan already mentions the new limit.
+        // A queue that is converted to a quorum queue gets a delivery limit. The conversion's plan already says so, so
+        // drop the audit's findings about that limit.
         if !finder.conversions.isEmpty { effects.expectedFindings.removeAll { $0.rule == .deliveryLimit } }
         return effects
     }
@@ -94,8 +95,8 @@ struct SideEffectReader {
     private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
         async throws(EndpointError)
     {
-        // If the orders only save several queues to files, skip their individual plans, because each plan would read
-        // the whole vhost.
+        // If there are several orders and all of them only save a queue to a file, skip their individual plans, because
+        // each plan would read the whole vhost.
         let onlySavesQueues = orders.allSatisfy { !$0.publishes && $0.safetyCopies != nil }
         if orders.count > 1, onlySavesQueues {
             effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
@@ -141,6 +142,7 @@ struct SideEffectReader {
             return
         }
         for finding in after.findings(addedSince: before, on: broker) where !effects.alreadyReports(finding) {
+            // A finding about a new queue follows from the settings that the user chose for it, so it is no surprise.
             let isOfNewQueue = finding.subject.kind == .queue && edits.newQueues[finding.subject.id] != nil
             if isOfNewQueue, finding.severity < .critical {
                 effects.expectedFindings.append(finding)
@@ -150,8 +152,8 @@ struct SideEffectReader {
         }
     }
 
-    /// Warns about policies that would make a dead-letter queue drop messages, if that queue or its source is new. A
-    /// policy that is meant for a work queue often matches the name of its dead-letter queue too.
+    /// Warns about policies that would make a dead-letter queue drop messages, if that queue is new or gets the dead
+    /// letters of a new queue. A policy that is meant for a work queue often matches its dead-letter queue too.
     private func findLimitedDeadLetters(
         in definitions: VhostDefinitions, of vhost: String, after edits: TopologyEdits, on broker: EndpointCapabilities,
         into effects: inout SideEffects

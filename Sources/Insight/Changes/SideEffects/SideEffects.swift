@@ -42,8 +42,9 @@ package struct SideEffects: Hashable, Sendable {
         case policyReplaced(String)
     }
 
-    /// The queues that are deleted with their connection, and those deleted with their last consumer.
+    /// The queues that are deleted because the connection that owns them is closed.
     package var exclusiveQueues: [QueueInfo] = []
+    /// The queues that are deleted because they lose their last consumer.
     package var autoDeleteQueues: [QueueInfo] = []
     /// The exchanges that are deleted with their last binding.
     package var exchanges: [ExchangeInfo] = []
@@ -74,7 +75,7 @@ package struct SideEffects: Hashable, Sendable {
     /// The messages that wait in the queue that a shovel or a federation link has declared for itself.
     struct Backlog: Hashable, Sendable {
         let forwarder: Forwarder
-        /// Nil if the queue cannot be read, as on another broker.
+        /// The number of messages; nil if their queue cannot be read, for example because it is on another broker.
         let count: Int?
     }
 
@@ -115,8 +116,8 @@ package struct SideEffects: Hashable, Sendable {
 
     /// Predicts what some changes do together. It reads as much of the topology as they can reach, and changes nothing.
     ///
-    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. What the user may not
-    ///   read is named in the result instead.
+    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. A list that the user may
+    ///   not read is usually no error, and is reported in the result as not checked.
     package static func read(_ changes: [Change], at endpoint: any Inspecting) async throws(EndpointError)
         -> SideEffects
     {

@@ -9,7 +9,7 @@ struct TopologyEdits {
         let isOperator: Bool
     }
 
-    /// New queues, and those that replace a converted one.
+    /// The queues that are declared, including the quorum queues that conversions create.
     var newQueues: [QueueID: QueueInfo] = [:]
     /// The exchanges that are declared. A declaration is ignored if an exchange with that name already exists.
     var newExchanges: [ObjectID: ExchangeInfo] = [:]

@@ -62,7 +62,7 @@ struct TopologyExcerpt: Sendable {
     private var allForwarders: Forwarders?
     private var capabilities: EndpointCapabilities?
     private var plans: [[QueueID]: [Conversion]] = [:]
-    /// The parts whose prefetch failed, with the errors. They are not requested a second time.
+    /// The errors of the parts that ``readAhead(_:at:)`` failed to read. These parts are not requested again.
     private var failures: [Part: EndpointError] = [:]
     /// The parts that count as empty because the user may not read them, each with the reason.
     private(set) var unreadable: Set<String> = []
@@ -83,7 +83,7 @@ struct TopologyExcerpt: Sendable {
 
     func connections() throws(Part) -> [ConnectionInfo] { try known(allConnections, else: .connections) }
 
-    /// The connection with this name; nil if it has closed.
+    /// Nil if the connection has closed.
     func connection(named name: String) throws(Part) -> ConnectionInfo? {
         try known(allConnections ?? connectionsByName[name], else: .connection(name)).first { $0.name == name }
     }
@@ -122,8 +122,8 @@ struct TopologyExcerpt: Sendable {
 
     /// The alternate exchange that an argument or a policy names.
     func alternate(of exchange: ExchangeInfo) throws(Part) -> String? {
-        guard exchange.alternateExchange == nil, let name = exchange.policy else { return exchange.alternateExchange }
-        return try policy(named: name, in: exchange.vhost)["alternate-exchange"]?.stringValue
+        if let nameFromArgument = exchange.alternateExchange { return nameFromArgument }
+        return try policy(named: exchange.policy, in: exchange.vhost)["alternate-exchange"]?.stringValue
     }
 
     /// The definition of the policy with this name; empty if `name` is nil.
@@ -143,14 +143,20 @@ struct TopologyExcerpt: Sendable {
     /// This avoids the queue's statistics, which show the old policy for seconds after a change
     /// (findings/queue-reports-its-old-policy.sh).
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
-        // Look in the vhost's list if that has been read, and otherwise among the queues that were read individually.
-        guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? singleQueues[id] else { throw .settings(id) }
-        // The statistics are the only source for a user who may not read policies.
+        let queue: QueueInfo?
+        if let queuesOfVhost = queuesByVhost[id.vhost] {
+            queue = queuesOfVhost[id]
+        } else if let singleQueue = singleQueues[id] {
+            queue = singleQueue
+        } else {
+            throw .settings(id)
+        }
+        // A user who may not read policies can get the policy's definition only from the statistics.
         let lacksPolicyDefinition = queue?.policy != nil && queue?.effectivePolicyDefinition == nil
         return lacksPolicyDefinition ? try queueWithStatistics(id) : queue
     }
 
-    /// A queue with its statistics; nil if it does not exist.
+    /// Nil if the queue does not exist.
     func queueWithStatistics(_ id: QueueID) throws(Part) -> QueueInfo? {
         if let queue = measuredQueues[id] { return queue }
         guard vhostsWithAllStatistics.contains(id.vhost) else { throw .statistics(id) }
@@ -161,7 +167,8 @@ struct TopologyExcerpt: Sendable {
     func owner(of queue: QueueInfo) throws(Part) -> String? {
         if let owner = queue.owner { return owner.name }
         if let owner = owners[queue.id] { return owner }
-        // The owner takes a request for this one queue. Give up if that is impossible, or if there were too many.
+        // Finding the owner requires a request for this queue alone. Give up if no URL can address the queue, or if
+        // too many owners have been requested already.
         guard queue.id.isAddressable, owners.count < Self.maxOwnerReads else { return nil }
         throw .owner(queue.id)
     }
@@ -211,10 +218,12 @@ struct TopologyExcerpt: Sendable {
             // The queue or exchange whose bindings were requested does not exist.
             case (.notFound, .bindings(let scope)) where scope != .all(vhost: scope.end.vhost): throw error
             // Treat a missing vhost as empty, because these same changes may create it.
-            case (.notFound, _): guard assumeEmpty(part) != nil else { throw error }
+            case (.notFound, _):
+                let canDoWithoutPart = assumeEmpty(part) != nil
+                guard canDoWithoutPart else { throw error }
             case (.forbidden, _):
-                guard let name = assumeEmpty(part) else { throw error }
-                unreadable.insert("\(name) (this user may not read them)")
+                guard let partDescription = assumeEmpty(part) else { throw error }
+                unreadable.insert("\(partDescription) (this user may not read them)")
             default: throw error
             }
         }
@@ -239,7 +248,7 @@ struct TopologyExcerpt: Sendable {
         for copy in copies { mergeLists(from: copy) }
     }
 
-    /// Takes over the lists that a copy of this excerpt has read ahead, and its failures.
+    /// Adds the lists and the failures from one of the copies that ``readAhead(_:at:)`` has filled.
     private mutating func mergeLists(from copy: TopologyExcerpt) {
         allForwarders = allForwarders ?? copy.allForwarders
         queueCounts.merge(copy.queueCounts) { $1 }
@@ -377,7 +386,8 @@ struct TopologyExcerpt: Sendable {
     /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since.
     private mutating func updateCounts(from currentQueues: [QueueInfo]) {
         for queue in currentQueues {
-            guard var updatedQueue = measuredQueues[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
+            guard let entry = measuredQueues[queue.id], var updatedQueue = entry, let ready = queue.messagesReady
+            else { continue }
             // Scale the byte count, assuming that the mean message size is unchanged.
             if let bytes = updatedQueue.messageBytesReady, let count = updatedQueue.messagesReady, count > 0 {
                 updatedQueue.messageBytesReady = (bytes / count) &* ready
@@ -410,7 +420,7 @@ struct TopologyExcerpt: Sendable {
 }
 
 extension Inspecting {
-    /// A queue; nil if it does not exist.
+    /// Like `queue(vhost:name:)`, but returns nil instead of throwing if the queue does not exist.
     package func existingQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
         do throws(EndpointError) { return try await queue(vhost: id.vhost, name: id.name) } catch .notFound {
             return nil

@@ -26,6 +26,7 @@ struct BlockedDelay: ProblemRule {
     }
 
     var summary: String {
+        // If no message was ever seen to leave, the long wait may be normal for this queue.
         let holds = usualSeconds == nil ? "may hold" : "holds"
         let messagesBehind = (ready - 1).counting("message")
         return

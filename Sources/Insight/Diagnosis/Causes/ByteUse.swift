@@ -4,8 +4,8 @@ import WarrenManagementModel
 /// An estimate of what is using the memory or disk space of a node that is running short, and of how to free it.
 ///
 /// The broker reports neither the disk use of a queue nor the memory of a connection, so sizes are estimated from
-/// figures that are polled anyway. The estimate tries to account for the growth in use, but for no less than `minBytes`
-/// and, for memory, `minMemoryShare` of the total. The largest holder is blamed if it has at least `minShare` of that.
+/// figures that are polled anyway. The largest user of the resource (the "holder") is blamed if it accounts for enough
+/// of the growth in use.
 struct ByteUse: Sendable {
     enum Resource: Sendable { case memory, disk }
 
@@ -21,15 +21,14 @@ struct ByteUse: Sendable {
 
     private typealias Candidate = (holder: Holder, bytes: Double)
 
-    /// A holder is named as the cause if it has at least this share of the bytes that the estimate tries to account for
-    /// (usually the growth in use). The share is low because the estimates are rough.
+    /// A queue or client is blamed if it holds at least this share of the bytes to explain, which are usually the
+    /// growth in the node's memory or disk use. The share is low because the estimates are rough.
     private static let minShare = 1.0 / 3
-    /// The minimum number of bytes that the estimate tries to account for, even if the use was not seen to grow.
+    /// At least this many bytes must be explained, even if the node's use was seen to grow by less.
     private static let minBytes = 60_000_000.0
-    /// The minimum share of a node's used memory that the estimate tries to account for. The runtime uses much of the
-    /// rest.
+    /// For memory, at least this share of what the node uses must be explained. The runtime uses much of the rest.
     private static let minMemoryShare = 0.3
-    /// A purge does not help if all queues together hold less than this share of the bytes to account for.
+    /// A purge does not help if all queues together hold less than this share of the bytes to explain.
     private static let negligibleShare = 0.1
     /// The write-ahead log also contains a copy of what the queues hold. The queues are not blamed if the log is at
     /// least this many times as large as they are.
@@ -96,14 +95,15 @@ struct ByteUse: Sendable {
 
     // MARK: Estimates
 
-    /// All these queues as one holder, with the sum of their bytes; nil if there are no queues. A purge is suggested
-    /// only if the largest queue has at least `minPurgeBytes`.
+    /// Combines the queues into one candidate for the blame, with the sum of their bytes; nil if there are no queues. A
+    /// purge is suggested only if the largest queue has at least `minPurgeBytes`.
     private static func candidate(
         forQueues queues: [QueueFacts], _ resource: Resource, worthPurgingFrom minPurgeBytes: Double
     ) -> Candidate? {
         func bytes(_ queue: QueueFacts) -> Double {
             let bodyBytes = Double(queue.record.info?.messageBytes.asCount ?? 0)
             let reportedMemory = Double(queue.record.info?.memory.asCount ?? 0)
+            // On disk only the bodies count. An empty queue has no bodies, so its own memory is not counted either.
             guard resource == .memory, queue.latest.total > 0 else { return bodyBytes }
             // A quorum queue keeps message bodies in memory, but its reported memory omits them. A classic queue pages
             // its bodies out to disk.
@@ -123,8 +123,8 @@ struct ByteUse: Sendable {
                 let receivedBytes = facts.observed.connections[client.connection]?.info.received?.value
             else { return nil }
             let uncommittedCount = channel.info.messagesUncommitted.asCount
-            // Estimate the uncommitted share of the connection's received bytes. The channel's publish count excludes
-            // those messages, because RabbitMQ counts a publish only when it is committed.
+            // Estimate which share of the connection's received bytes belongs to uncommitted messages. RabbitMQ counts
+            // a publish only once it is committed, so the channel's publish count is the number of committed messages.
             let committedCount = channel.history.last?.published ?? 0
             let share = Double(uncommittedCount) / Double(max(1, uncommittedCount + committedCount))
             return (.transaction(client, messages: uncommittedCount), share * Double(receivedBytes))

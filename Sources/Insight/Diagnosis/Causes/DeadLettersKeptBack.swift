@@ -40,7 +40,7 @@ struct DeadLettersKeptBack: ProblemRule {
     var outlook: String? { "They count towards the length limit, and a purge deletes them." }
 
     var remedies: [Remedy] {
-        guard fullQueues.isEmpty else {
+        if !fullQueues.isEmpty {
             return [Remedy("Raise the limit of \(fullQueues.listed), or move messages out.")]
         }
         return [Remedy("Check that \(target) exists, and routes them to a queue that has room.")]

@@ -45,18 +45,23 @@ struct ForwardingRefused: ProblemRule {
         let facts = queue.facts
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
         // If the source queue is unknown, the only sign is that messages published to the full queue are not stored.
-        guard let source = facts.source(of: forwarder) else { return queue.unreadRate != nil }
+        guard let source = facts.source(of: forwarder) else {
+            let losesUndeliveredMessages = queue.unreadRate != nil
+            return losesUndeliveredMessages
+        }
         // No counter includes the messages of a local shovel, so take a backlog in its source as the sign instead.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }
         // The forwarder requeues each refused message, so the source queue counts redeliveries.
         return source.history.map(\.redelivered).change(over: facts.patience) > 0
     }
 
-    /// The delivery limit at which a forwarder's source queue drops a requeued message; nil if it never does. It keeps
-    /// the message if it can dead-letter it, and since RabbitMQ 4.3 a forwarder's requeue is not a failed delivery.
+    /// The delivery limit at which a forwarder's source queue drops a requeued message; nil if it never does.
     private static func droppingDeliveryLimit(of source: QueueFacts) -> Int? {
         let broker = source.facts.observed.capabilities
-        guard !broker.isAtLeast(4, 3), source.deadLetterFate.isLost else { return nil }
+        // Since RabbitMQ 4.3, a forwarder's requeue does not count towards the limit.
+        guard !broker.isAtLeast(4, 3) else { return nil }
+        // A message that reaches the limit is not lost if the queue can dead-letter it.
+        guard source.deadLetterFate.isLost else { return nil }
         return source.rules.deliveryLimit(on: broker)
     }
 

@@ -49,7 +49,8 @@ struct MessagesExpire: ProblemRule {
     }
 
     var evidence: [String] {
-        let ending = perSecond == nil ? "." : "; the rest are no longer in the queue."
+        let hasAnyExpired = perSecond != nil
+        let ending = hasAnyExpired ? "; the rest are no longer in the queue." : "."
         return [
             "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(ending)",
             ttlSeconds.map { "Its message TTL is \($0.asAge)." }

@@ -21,6 +21,7 @@ struct MissedHeartbeats: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
+            // The initialiser returns nil unless the queue shows the signs of missed heartbeats.
             guard let cause = Self(queue) else { return nil }
             // Include the consumer's user, because that user's short-lived connections are a symptom of this problem.
             let users = queue.record.lastConnection?.user.map { [BrokerObject(.user, $0)] } ?? []
@@ -36,7 +37,8 @@ struct MissedHeartbeats: ProblemRule {
             heartbeat > 0
         else { return nil }
         // The consumer timeout also causes redeliveries, and has its own rule.
-        guard ConsumerTimeout(queue) == nil else { return nil }
+        let isConsumerTimeout = ConsumerTimeout(queue) != nil
+        guard !isConsumerTimeout else { return nil }
         let history = queue.history
         let mostHeld = history.values(from: standstill.seconds).map(\.unacked).max() ?? 0
         let redeliveries = standstill.redeliveries(in: queue)
@@ -54,7 +56,8 @@ struct MissedHeartbeats: ProblemRule {
         let longestAttempt = Self.longestAttempt(in: queue, within: standstill.seconds)
         let maxSilence = Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime
         guard longestAttempt <= maxSilence else { return nil }
-        // The broker would have closed the connection, so no current consumer can be older than the standstill.
+        // Missed heartbeats close the connection, so any current consumer must have connected since the queue stopped
+        // finishing messages.
         let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
         let showsProblem = isLongEnough && hasReconnected
         // A problem that is already reported stays open without these signs, because polling often misses connections
@@ -66,8 +69,8 @@ struct MissedHeartbeats: ProblemRule {
         ready = queue.latest.ready
     }
 
-    /// The longest stretch in which the queue had unacked messages without a break, among those that reach into the
-    /// last `seconds`.
+    /// The longest time for which the queue has had unacked messages without a break. Times that ended more than
+    /// `seconds` ago are ignored.
     private static func longestHold(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
         let history = queue.history
         let hasUnacked = history.map { $0.unacked > 0 }
@@ -75,7 +78,8 @@ struct MissedHeartbeats: ProblemRule {
         return heldRows.map { $0.until - $0.time }.max() ?? 0
     }
 
-    /// The longest stretch for which a consumer held one delivery, among those that reach into the last `seconds`.
+    /// The longest time for which a consumer has held one delivery. Deliveries that ended more than `seconds` ago are
+    /// ignored.
     private static func longestAttempt(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
         let history = queue.history
         // A timeline starts a new row whenever its value changes. So each row is either one attempt, with unacked

@@ -18,7 +18,8 @@ struct NoConsumer: ProblemRule {
     /// Whether the queue looks like a delay queue for messages with per-message TTLs: it never had a consumer, and has
     /// a dead-letter exchange but no TTL of its own.
     let mayBeDelayQueue: Bool
-    /// Why the queue no longer dead-letters. Set only if it never had a consumer, and so was probably a delay queue.
+    /// Names the policy that would give the queue a dead-letter exchange, if another policy did not outrank it. Set
+    /// only if the queue never had a consumer, and so is probably a delay queue.
     let displacement: DeadLetterFate?
     /// The number of consumers, all of which are inactive; 0 if the queue has no consumers.
     let inactiveConsumers: Int
@@ -83,7 +84,7 @@ struct NoConsumer: ProblemRule {
     var size: Double { growthPerSecond }
 
     var evidence: [String] {
-        guard inactiveConsumers == 0 else {
+        if inactiveConsumers > 0 {
             return [
                 "It has \(inactiveConsumers.counting("consumer")), which the broker lists as waiting.",
                 "A consumer becomes inactive when it exceeds the consumer timeout.",

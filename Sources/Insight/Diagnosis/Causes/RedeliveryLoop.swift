@@ -29,8 +29,10 @@ struct RedeliveryLoop: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            // Leave the redeliveries to `MissedHeartbeats` if that more specific cause explains them.
-            guard let loop = queue.repeatingSymptom?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
+            guard let loop = queue.repeatingSymptom?.redeliveries else { return nil }
+            // Missed heartbeats are a more specific cause, and have their own rule.
+            let isDueToMissedHeartbeats = MissedHeartbeats(queue) != nil
+            guard !isDueToMissedHeartbeats else { return nil }
             let clients = queue.consumers.compactMap(\.client)
             // More consumers have subscribed recently than the queue has now, so some must have left again.
             let isCrashing = queue.record.newConsumerCounts.change(over: facts.periods.trend) > clients.count

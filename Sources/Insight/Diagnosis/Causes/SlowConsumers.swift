@@ -42,16 +42,19 @@ struct SlowConsumers: ProblemRule {
         if let starved {
             return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
+        // A queue that overflows is at its limit, so it has no growth to show.
         let growth = overflowPerSecond == nil ? ", \(recentGrowth.asGrowth)/min" : ""
         let rates = outPerSecond.map { consumeRate in
-            let arrivalRate = consumeRate + size
+            let arrivalRate = consumeRate + surplusPerSecond
             return "; they take \(Figures.rate(consumeRate)) of \(arrivalRate.perSecond) (\(period.asAverage))"
         }
         return "consumers are slower than publishers: \(ready.grouped) ready\(growth)\(rates ?? "")"
     }
 
+    var size: Double { surplusPerSecond }
+
     /// How many more messages arrive than are consumed, per second.
-    var size: Double { max(growthPerSecond, overflowPerSecond ?? 0) }
+    private var surplusPerSecond: Double { max(growthPerSecond, overflowPerSecond ?? 0) }
 
     var evidence: [String] {
         let who =
@@ -83,7 +86,8 @@ struct SlowConsumers: ProblemRule {
         guard let consumeRate = outPerSecond, consumers > 0 else {
             return [Remedy("Add consumers, or make them faster.")]
         }
-        let consumersToKeepUp = Double(consumers) * (consumeRate + size) / consumeRate
+        let arrivalRate = consumeRate + surplusPerSecond
+        let consumersToKeepUp = Double(consumers) * arrivalRate / consumeRate
         // Suggest the next whole number above `consumersToKeepUp`, so that the backlog shrinks instead of staying
         // level.
         let minCount = min(Self.maxSuggestedConsumers, consumersToKeepUp).rounded(.down) + 1

@@ -28,10 +28,11 @@ struct StuckConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            // A stall that is close to the consumer timeout is reported by `ConsumerTimeout` instead.
-            guard let holders = queue.waitingSymptom?.holders, let longestStall = holders.map(\.seconds).max(),
-                ConsumerTimeout(queue) == nil
+            guard let holders = queue.waitingSymptom?.holders, let longestStall = holders.map(\.seconds).max()
             else { return nil }
+            // A stall that is close to the consumer timeout has its own rule.
+            let isConsumerTimeout = ConsumerTimeout(queue) != nil
+            guard !isConsumerTimeout else { return nil }
             let firstHolder = holders[0]
             let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
             // Chart the acks of the stalled consumer's channel if its history covers the stall, or else those of the
@@ -101,6 +102,5 @@ struct StuckConsumer: ProblemRule {
 }
 
 extension Timeline {
-    /// This timeline if it is at least `seconds` long; otherwise nil.
     fileprivate func ifCovering(_ seconds: Seconds) -> Self? { span >= seconds ? self : nil }
 }

@@ -37,10 +37,11 @@ struct UnackedGrowth: ProblemRule {
     }
 
     var clients: [Client] { client.map { [$0] } ?? [] }
-    var size: Double { deliveriesPerSecond - acksPerSecond }
+    var size: Double { growthPerSecond }
+    private var growthPerSecond: Double { deliveriesPerSecond - acksPerSecond }
 
     var summary: String {
-        "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(size.perSecond) on average"
+        "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(growthPerSecond.perSecond) on average"
     }
 
     var evidence: [String] {
@@ -49,7 +50,7 @@ struct UnackedGrowth: ProblemRule {
 
     var outlook: String? {
         guard let room else { return "Without a prefetch limit they keep piling up in the client." }
-        let secondsUntilFull = Double(room) / max(size, Self.minGrowthPerSecond)
+        let secondsUntilFull = Double(room) / max(growthPerSecond, Self.minGrowthPerSecond)
         return "In \(secondsUntilFull.asAge) the prefetch is full, and deliveries stop."
     }
 

@@ -4,19 +4,17 @@ package import WarrenManagementModel
 package struct ClusterNode: Hashable, Sendable, Codable {
     /// The node's full name, such as `rabbit@mq-1`.
     package var name: String
-    /// Whether the node is running, and if not, why not.
     package var state: NodeState
     /// The state has lasted at least since this time; nil if no event shows when it began.
     package var since: Double?
     /// The earliest time at which the state may have begun; nil if the node was already in it when first seen.
     package var notBefore: Double?
-    /// The name of the only node that reports this state; the link between the two nodes may then merely be cut. Empty
-    /// if the report came from an unknown node behind a load balancer. Nil if the state does not rest on one observer.
+    /// If only one peer reports this state, the name of that peer. This node may then be healthy, and merely cut off
+    /// from that peer. Empty if the peer is an unknown node behind a load balancer. Nil if there is other evidence.
     package var seenFrom: String?
     /// How the state is known, as the end of a sentence about the node; empty if there is nothing to explain.
     package var evidence = ""
 
-    /// Creates a node without a history.
     package init(name: String, state: NodeState) {
         self.name = name
         self.state = state
@@ -49,7 +47,7 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// The serving nodes for which there is no recent proof that they still have their data. Being listed as running is
     /// no proof, because peers also list a wiped node that way.
     package var unconfirmedNodes: [String] = []
-    /// What each node has reported directly, by node name.
+    /// The keys are the names of the nodes.
     package var contacts: [String: Contact] = [:]
     /// Whether each node is polled individually, in addition to the list of nodes.
     package var isAsked = false
@@ -71,7 +69,6 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// The storage of `isOutOfContact`. It is optional so that recordings from before version 0.4 can be decoded.
     private var outOfContact: Bool?
 
-    /// A cluster of which nothing is known.
     package init() {}
 
     package subscript(name: String) -> ClusterNode? { nodes.first { $0.name == name } }
@@ -97,7 +94,8 @@ package struct Cluster: Hashable, Sendable, Codable {
             // Unless each node is polled, the cut links are the only evidence.
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
             guard isApart(one) == isApart(other) else { return false }
-            // Nodes of the majority reach each other. Two separated nodes do too, unless the first reports otherwise.
+            // Two nodes of the majority reach each other. Two nodes that are both apart from the majority are assumed
+            // to do so too, unless `one` reports that it cannot reach `other`.
             return !isApart(one) || contacts[one.name]?.reaches[other.name] != false
         }
         // If only one observer reports that a node is apart, the link between those two may merely be cut.

@@ -1,7 +1,8 @@
 package import WarrenManagementModel
 
 extension ClusterLog {
-    /// An excerpt repeats this many of the earlier log's last confirm buckets, because they may have been incomplete.
+    /// An excerpt repeats this many of the confirm buckets that the previous excerpt ended with, because their counts
+    /// may have been incomplete then.
     private static let repeatedBuckets = 10.0
 
     /// What the log has gained since an earlier state. Merging all excerpts reproduces the log.
@@ -24,7 +25,8 @@ extension ClusterLog {
         guard let track = queue.track else { return queueExcerpt }
         let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
         let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
-        // An excerpt cannot hold gaps, so start after the last bucket that is unrecorded or too old to be repeated.
+        // An excerpt's confirms must be consecutive. So start after the last bucket that was not recorded, or that is
+        // from before `repeatFrom`.
         let lastSkipped = track.buckets.indices.last { index in
             track.buckets[index] == nil || track.time(of: index) < (repeatFrom ?? -.infinity)
         }

@@ -19,9 +19,8 @@ extension ClusterLog {
 
         /// Whether the period had already begun when its node, link or queue was first seen.
         package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
-        /// Its shortest possible length.
         package var minLength: Double { max(0, until - from) }
-        /// The period's longest possible length; nil if its beginning or its end was not seen.
+        /// Nil if the period's beginning or its end was not seen.
         package var maxLength: Double? {
             guard let end, end.state != .unknown, !isBeginUnknown else { return nil }
             return end.at - begin.earliest
@@ -47,8 +46,8 @@ extension ClusterLog {
         for event in events where event.queue == nil {
             // An event without a node applies to all nodes.
             guard event.node == name || event.node.isEmpty else { continue }
-            // The node is running unless its last period is still open.
-            let previousState = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
+            let openPeriod = periods.last?.end == nil ? periods.last : nil
+            let previousState = openPeriod?.state ?? .running
             guard let state = event.state(after: previousState), state != previousState else { continue }
             if previousState != .running { periods[periods.count - 1].close(by: event) }
             if state != .running { periods.append(Period(event, state, until: now)) }
@@ -77,7 +76,8 @@ extension ClusterLog {
         return periods
     }
 
-    /// The watched queues, plus placeholders for queues that are no longer watched but appear in events.
+    /// The watched queues, plus those that are no longer watched but appear in events. Of the latter, only the vhost
+    /// and name are known.
     package var knownQueues: [Queue] {
         var allQueues = queues
         for event in events {
@@ -101,9 +101,9 @@ extension ClusterLog {
                 if fault != .heal { periods.append(Period(event, nil, until: now)) }
             } else if case .node(let healedNode, .heal)? = event.fault {
                 // Healing a node heals all its links.
-                for index in periods.indices
-                where periods[index].end == nil && periods[index].begin.link?.contains(healedNode) == true {
-                    periods[index].close(by: event)
+                for index in periods.indices where periods[index].end == nil {
+                    let isLinkOfHealedNode = periods[index].begin.link?.contains(healedNode) == true
+                    if isLinkOfHealedNode { periods[index].close(by: event) }
                 }
             }
         }
@@ -142,14 +142,16 @@ extension ClusterTimeline.Event {
 
     /// Whether the event is about this queue. An event without a vhost matches by the queue's name alone.
     package func isAbout(_ id: QueueID) -> Bool {
-        queue.exact == id.name.exact && vhost.map { $0.exact == id.vhost.exact } != false
+        guard queue.exact == id.name.exact else { return false }
+        guard let vhost else { return true }
+        return vhost.exact == id.vhost.exact
     }
 
     /// The state of the event's node after the event; nil if the event does not change it. Events from Warren's own
     /// cluster carry no state, so it is derived from their kind and fault.
     func state(after old: NodeState) -> NodeState? {
         guard !isOfOneLink else { return nil }
-        guard state == nil else { return state }
+        if let state { return state }
         return switch (kind, fault) {
         case (.nodeDown, .node(_, .pause)?): .paused
         case (.nodeDown, .node(_, .restart)?): .stopped

@@ -14,16 +14,14 @@ package struct ClusterLog: Hashable, Sendable {
     /// How long confirms are kept, in milliseconds. This is twice as long as an endpoint keeps them, so that nothing is
     /// lost between responses.
     static let span = Double(ClusterTimeline.secondsMax) * 2_000
-    /// Maximum number of events.
     static let maxEvents = 400
-    /// Maximum number of leader changes for each queue.
+    /// The number of leader changes that are kept for each queue.
     static let maxLeaders = 100
     /// A response that showed a queue without a leader counts as recent for this long.
     private static let maxLeaderlessAge: Milliseconds = 12_000
 
     /// A watched queue.
     package struct Queue: Hashable, Sendable {
-        /// The queue's vhost and name.
         package var id: QueueID
         /// "classic", "quorum" or "mirrored".
         package var type: QueueType
@@ -40,8 +38,8 @@ package struct ClusterLog: Hashable, Sendable {
         /// When a poll last showed the queue without a leader; 0 if its leader is merely unknown. Nil if it has a
         /// leader, or if the log is not built from polls. See ``ClusterTimeline/Queue/leaderlessAt``.
         package var leaderlessAt: Double?
-        /// The time of the first confirm that arrived after `track` was full and stopped recording; see
-        /// ``ClusterLog/catchUp(with:)``.
+        /// Set only in a copy of the log that was frozen to keep an incident on the screen. Such a copy stops recording
+        /// confirms once `track` is full, and this is the time of the first confirm after that.
         var recoveredAt: Double?
 
         /// Whether several nodes hold the queue's contents.
@@ -55,7 +53,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
         /// Whether the queue has no leader because too few of its members are up.
         package var isInMinority: Bool {
-            let isKnownToBeLeaderless = leader == nil && leaderlessAt != 0
+            let isLeaderMerelyUnknown = leaderlessAt == 0
+            let isKnownToBeLeaderless = leader == nil && !isLeaderMerelyUnknown
             return isKnownToBeLeaderless && QueueLeadership.isMinority(type: type, online: online, of: members)
         }
     }
@@ -67,13 +66,12 @@ package struct ClusterLog: Hashable, Sendable {
         package var leader: String?
     }
 
-    /// The time of the last answer, milliseconds.
+    /// The time of the cluster's latest response, in milliseconds.
     package private(set) var now: Double = 0
-    /// Wall-clock time of the last answer, seconds since 1970.
+    /// The wall-clock time at ``now``, in seconds since 1970.
     package private(set) var wallClock: Double = 0
-    /// The current state of the cluster.
     package var cluster = Cluster()
-    /// The watched queues, in the order of the last answer.
+    /// The watched queues, in the order in which the latest response listed them.
     package private(set) var queues: [Queue] = []
     /// The events, oldest first.
     package private(set) var events: [ClusterTimeline.Event] = []
@@ -89,10 +87,8 @@ package struct ClusterLog: Hashable, Sendable {
     package private(set) var isPolled = false
     /// Short for `cluster.nodes`.
     package var nodes: [ClusterNode] { cluster.nodes }
-    /// Whether nothing has been recorded.
     package var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
 
-    /// Creates an empty log.
     package init(isPolled: Bool = false) { self.isPolled = isPolled }
 
     /// Merges a timeline into the log.
@@ -160,11 +156,11 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// Moves the log's clock to `time`, in milliseconds. In a polled log, `firstPoll` moves along until a poll has
-    /// shown a node or a queue.
+    /// Moves the log's clock to `time`, in milliseconds.
     mutating func advance(to time: Double, wallClock: Double) {
         now = time
         self.wallClock = wallClock
+        // A poll counts as the first one only if it has shown a node or a queue, so keep moving the time until then.
         let knowsNothing = nodes.isEmpty && queues.isEmpty
         if isPolled, firstPoll == nil || knowsNothing { firstPoll = now }
     }
@@ -177,7 +173,8 @@ package struct ClusterLog: Hashable, Sendable {
         // Drop the oldest queue event if queue events fill more than half of the log, and otherwise the oldest node
         // event. Elections are frequent, and must not push out the failures that caused them.
         let dropsQueueEvent = events.count { $0.queue != nil } > Self.maxEvents / 2
-        events.remove(at: events.firstIndex { ($0.queue != nil) == dropsQueueEvent } ?? 0)
+        let droppedIndex = events.firstIndex { dropsQueueEvent ? $0.queue != nil : $0.queue == nil }
+        events.remove(at: droppedIndex ?? 0)
         hasDroppedEvents = true
     }
 
@@ -284,8 +281,8 @@ package struct ClusterLog: Hashable, Sendable {
         queue.members = newerQueue.members
         queue.online = newerQueue.online
         if let track = newerQueue.track {
-            let hasRoomLeft = queue.track?.extend(by: track, atMost: 2 * Self.span) == true
-            if hasRoomLeft { return }
+            let hasRoomAfterExtending = queue.track?.extend(by: track, atMost: 2 * Self.span) == true
+            if hasRoomAfterExtending { return }
         }
         guard queue.recoveredAt == nil, let lastConfirm = queue.track?.lastConfirm else { return }
         queue.recoveredAt = newerQueue.track?.firstConfirm(after: lastConfirm)
@@ -294,7 +291,9 @@ package struct ClusterLog: Hashable, Sendable {
     /// The time of the first poll of `queue`, or of the nodes if `queue` is nil. Returns nil if the broker records its
     /// timeline itself.
     package func knownSince(_ queue: Queue? = nil) -> Double? {
-        firstPoll.map { max($0, queue?.leaders.first?.from ?? $0) }
+        guard let firstPoll else { return nil }
+        guard let queueFirstSeenAt = queue?.leaders.first?.from else { return firstPoll }
+        return max(firstPoll, queueFirstSeenAt)
     }
 
     /// Wall-clock time of a recorded time, seconds since 1970.

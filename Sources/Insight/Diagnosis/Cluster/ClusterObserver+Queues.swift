@@ -119,10 +119,11 @@ extension ClusterObserver {
         logCaughtUpNodes(in: report, from: from)
     }
 
-    /// Whether a report of a queue's members can be used to determine its leader. It cannot while it shows a node as
-    /// unreachable that still counts as available. It must also reach a majority of the members, unless all the
-    /// unreachable ones are known to be unavailable.
+    /// Whether a report of a queue's members can be used to determine its leader. It cannot be used while it fails to
+    /// reach a node that the cluster still regards as available. It must also reach a majority of the members, unless
+    /// all the unreachable ones are known to be unavailable.
     private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
+        // An element is nil if the member's node is not in the cluster's list.
         let unreachableNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
         let awaitsVerdict = unreachableNodes.contains { $0?.isAway == false }
         let reachesMajority = unreachableNodes.count * 2 < members.count
@@ -131,7 +132,7 @@ extension ClusterObserver {
         return reachesMajority || areAllKnownToBeAway
     }
 
-    /// Logs an event for each returned node whose members of all watched queues have now caught up.
+    /// Logs an event for each node that has come back, once its members of all watched queues have caught up.
     private mutating func logCaughtUpNodes(in report: QueueLeadership, from: Double) {
         for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
             let hostedQueues = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
@@ -169,7 +170,8 @@ extension ClusterObserver {
         return node.isAway && node.state != .minority
     }
 
-    /// The status of a queue, the node that has caused it, and when it was last confirmed.
+    /// The status of a queue, the node whose failure or return led to that status, and when the status was last
+    /// confirmed.
     private struct Judgement {
         var status: WatchedQueue.Status
         var cause: ClusterNode?
@@ -195,9 +197,9 @@ extension ClusterObserver {
     private func status(ofUnreplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
         let report = queue.report
         let reportedAt = queue.reportedAt.lowerBound
-        guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
-            home.isServing
-        else { return Judgement(status: .unknown) }
+        // If the cluster does not list the queue's node, assume that the node which the report names is running.
+        let homeNode = nodes.first ?? report.leader.map { ClusterNode(name: $0, state: .running) }
+        guard let home = homeNode, home.isServing else { return Judgement(status: .unknown) }
         let hasReturnedSinceReport = reportedAt < (home.since ?? -.infinity)
         if hasReturnedSinceReport {
             // A transient queue was deleted when the node went down.
@@ -230,7 +232,7 @@ extension ClusterObserver {
             return Judgement(status: .electing, seenAt: report.replicas.isEmpty ? nil : reportedAt)
         }
         guard let node = cluster[leader] else { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
-        // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
+        // A leader on a drained node does not count as lost, because such a node hands its queues over.
         if node.isAway || node.state == .degraded {
             // If the node failed before it was first seen, another leader may have been elected long ago.
             let wasSeenRunning = lastRunningAt[leader] != nil
@@ -253,7 +255,8 @@ extension ClusterObserver {
                 vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
                 members: queue.members, online: queue.online)
             // A time of 0 means that the leader is merely unknown, rather than seen to be missing.
-            if queue.leader == nil { entry.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
+            let seenLeaderlessAt = watched.status == .unknown ? nil : watched.seenAt
+            if queue.leader == nil { entry.leaderlessAt = seenLeaderlessAt ?? 0 }
             return entry
         }
         log.update(entries)
@@ -264,7 +267,8 @@ extension ClusterObserver {
     private func lossOfMajority(among members: [String]) -> String {
         let states = members.compactMap { cluster[$0]?.state }
         let cutOffCount = states.count { $0 == .cutOff || $0 == .minority }
-        guard cutOffCount * 2 <= members.count else {
+        let areMostCutOff = cutOffCount * 2 > members.count
+        if areMostCutOff {
             return "\(cutOffCount) of its \(members.count) members are cut off"
         }
         return "only \(states.count { $0 == .running }) of \(members.count) members up"
@@ -307,7 +311,8 @@ extension ClusterObserver {
         appendInOrder(event, about: old.report.id)
     }
 
-    /// The event for a change of status, filled in as a loss of the leader. The caller corrects it for other changes.
+    /// Creates the event for a change of a queue's status. Its kind says that the queue has lost its leader, so for any
+    /// other change the caller must replace the kind.
     private func baseEvent(for old: WatchedQueue, becoming new: Judgement) -> Event {
         let report = old.report
         // If a node caused the change, the event takes that node's times. Otherwise the change happened between the
@@ -357,7 +362,8 @@ extension ClusterObserver {
 
     /// The earliest time at which a queue may have lost its leader; nil if that is not known.
     private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Double? {
-        // The queue had no leader when its status became unknown, so this may still be the same outage.
+        // The queue already had no leader before its status became unknown. It may not have had one since, so the loss
+        // cannot be dated.
         if old.isLoggedAsLeaderless, old.status == .unknown { return nil }
         guard let cause else { return old.ledAt }
         guard let nodeLastRanAt = lastRunningAt[cause.name] else { return nil }

@@ -29,7 +29,7 @@ package struct ClusterObserver: Sendable {
     private static let maxJoinTime: Milliseconds = 120_000
     /// Once a peer reports being in a minority, a serving node becomes unknown after this long without evidence.
     private static let lifetimeBesideMinority: Milliseconds = 6_000
-    /// A link stays cut for this long after the evidence has stopped showing that.
+    /// A link still counts as cut for this long after the last evidence of the cut.
     private static let cutLinkLifetime: Milliseconds = 5_000
 
     package internal(set) var log = ClusterLog(isPolled: true)
@@ -49,7 +49,8 @@ package struct ClusterObserver: Sendable {
     /// For each node that has stopped running, when it was last seen running. A node that was never seen running has no
     /// entry.
     private(set) var lastRunningAt: [String: Double] = [:]
-    /// For each node, when it was last seen serving clients before the console lost contact with all nodes.
+    /// For each node, the last time at which it was seen serving clients. It is recorded only when the console loses
+    /// contact with all nodes.
     private var servedUntil: [String: Double] = [:]
     /// When each node started according to its uptime, and when that uptime was requested.
     private var starts: [String: (at: Double, seenAt: Double)] = [:]
@@ -114,7 +115,6 @@ package struct ClusterObserver: Sendable {
         updateOutOfContact()
     }
 
-    /// Notes that the console has lost its connection to the broker.
     package mutating func loseContact() {
         failure = .refused
         updateOutOfContact()
@@ -123,7 +123,8 @@ package struct ClusterObserver: Sendable {
     /// Marks the cluster as out of contact as soon as requests to every node fail. This happens long before
     /// `maxSilence` has passed and the time is logged as unobserved.
     private mutating func updateOutOfContact() {
-        guard let heardAt, let failure, evidence.heartbeatRuns.values.allSatisfy(\.fails) else {
+        let doAllHeartbeatsFail = evidence.heartbeatRuns.values.allSatisfy(\.fails)
+        guard let heardAt, let failure, doAllHeartbeatsFail else {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
             return
         }
@@ -138,7 +139,7 @@ package struct ClusterObserver: Sendable {
         guard signal.isAnswered || heardAt != nil else { return }
         if signal.isAnswered {
             // A stalled response may contain data that is as old as its request.
-            let wasStalled = signal.to - signal.from > NodeEvidence.waitTime
+            let wasStalled = signal.to - signal.from > NodeEvidence.minStallTime
             recordResponse(ofTime: wasStalled ? signal.from : log.now)
         } else if case .heartbeat(let answer) = signal.answer {
             failure = answer
@@ -166,6 +167,7 @@ package struct ClusterObserver: Sendable {
             apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true)
         }
         updateQueues()
+        // An event without a node applies to all nodes.
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
         heardAt = nil
         observationLostAt = log.now
@@ -297,8 +299,8 @@ package struct ClusterObserver: Sendable {
         // Evidence from before the current state began cannot end it, unless that state is merely `unknown`.
         let stateBeganAt = node.since ?? 0
         if node.state != .unknown, verdict.seenAt < stateBeganAt { return true }
-        // A running node is exempt from the next test, because the report of its failure may take so long that it is
-        // dated before the last sign of life.
+        // Accept older evidence against a running node. The report of its failure is dated by its request, and may take
+        // so long to arrive that the node's last sign of life has a later date.
         if node.state == .running { return false }
         // Any other state is changed only by evidence that is newer than the latest evidence for it.
         return verdict.seenAt <= lastSeenAt
@@ -308,12 +310,9 @@ package struct ClusterObserver: Sendable {
     private func reasonToDoubt(_ node: ClusterNode, at now: Double) -> String? {
         guard let lastSighting = lastSeen[node.name] else { return nil }
         let timeWithoutEvidence = now - lastSighting.notedAt
-        // A peer has lost its majority since this node was last seen, so this node may have failed.
-        if node.isServing, timeWithoutEvidence > Self.lifetimeBesideMinority,
-            let minorityPeer = cluster.nodes.first(where: {
-                $0.state == .minority && ($0.since ?? now) >= lastSighting.at
-            })
-        {
+        // If a peer has lost its majority since this node was last seen, the reason may be that this node has failed.
+        let minorityPeer = cluster.nodes.first { $0.state == .minority && ($0.since ?? now) >= lastSighting.at }
+        if node.isServing, timeWithoutEvidence > Self.lifetimeBesideMinority, let minorityPeer {
             return "is unreachable from \(minorityPeer.name), which may itself be cut off"
         }
         if node.isServing, timeWithoutEvidence > Self.maxSilence,
@@ -343,19 +342,22 @@ package struct ClusterObserver: Sendable {
         let state = verdict.state
         var node = old
         // A node that stays unknown keeps the original explanation of why it became unknown.
-        if state != old.state || state != .unknown {
+        let staysUnknown = state == .unknown && old.state == .unknown
+        if !staysUnknown {
             node.evidence = verdict.evidence
             node.seenFrom = verdict.seenFrom
         }
         if state != old.state {
             enterState(of: verdict, node: &node)
-            if lastSighting == nil, state == .running {
-                // The node was already running when it was first seen, so there is no change to date or to log.
+            let isFirstSeenRunning = lastSighting == nil && state == .running
+            if isFirstSeenRunning {
+                // This is no change, so there is nothing to date or to log.
                 node.since = nil
-            } else if !skipsEventIfRunning || old.state != .running {
-                log.append(event(of: node, after: lastSighting?.state ?? .running))
+            } else {
+                let skipsEvent = skipsEventIfRunning && old.state == .running
+                if !skipsEvent { log.append(event(of: node, after: lastSighting?.state ?? .running)) }
+                stateChangedAt = log.now
             }
-            if lastSighting != nil || state != .running { stateChangedAt = log.now }
         }
         log.cluster.nodes[index] = node
         // `lastSeen` keeps the last state that was actually known.
@@ -373,7 +375,8 @@ package struct ClusterObserver: Sendable {
         let lastServedAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
         // The change happened after `notBefore`, when the old state was last seen, and no later than `since`.
         var notBefore = stopsRunning ? lastServedAt : lastSighting?.at
-        // If the first evidence for the new state is no later than that, use its latest evidence instead.
+        // The new state is normally dated by its first evidence. If that is no later than `notBefore`, use its latest
+        // evidence instead.
         let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
         var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
         // The new state cannot begin in the future, before the old state, or before contact was last lost.
@@ -453,14 +456,15 @@ package struct ClusterObserver: Sendable {
         let previousEvent = log.events.last { $0.link == [pair.one, pair.other] }
         let since = max(times.since, previousEvent?.at ?? 0)
         // If the link was never seen to work, the event says only that it was already cut.
-        let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
+        var notBefore: Double?
+        if let workedAt = evidence.links[pair]?.workedAt, workedAt >= 0 { notBefore = min(workedAt, since) }
         log.append(
             Event(
                 at: since, notBefore: notBefore, kind: notBefore == nil ? .observed : .cut, node: pair.one,
                 fault: .link(pair.one, pair.other, .cut)))
     }
 
-    /// Ends the cut of a link for which there is no evidence any more. It is logged as healed if the link is seen to
+    /// Handles a cut link once the evidence no longer shows the cut. The link is logged as healed if it is seen to
     /// work. It is logged as unknown if one of its nodes has stopped serving, or after ``cutLinkLifetime``.
     private mutating func endCutIfOver(
         of pair: NodeEvidence.Pair, _ times: (seenAt: Double, notedAt: Double), servingNodes: [String], at now: Double
@@ -495,9 +499,10 @@ package struct ClusterObserver: Sendable {
                 observationLostAt, evidence.heartbeatRuns[name]?.since ?? 0, now - 2 * Self.lifetime)
             return (evidence.dataProvenAt[name] ?? -.infinity) < oldestValidProof
         }
-        if !cluster.isSplit, let node = evidence.partitions.keys.min(), let at = evidence.listedAt {
+        let wasSplit = cluster.isSplit
+        if !wasSplit, let partitionedNode = evidence.partitions.keys.min(), let listedAt = evidence.listedAt {
             let cutOffNode = cluster.nodes.first { $0.state == .cutOff }
-            log.append(Event(at: at, kind: .split, node: cutOffNode?.name ?? node))
+            log.append(Event(at: listedAt, kind: .split, node: cutOffNode?.name ?? partitionedNode))
         }
         cluster.isSplit = !evidence.partitions.isEmpty
         if isAsked {

@@ -13,7 +13,6 @@ package struct ConfirmTrack: Hashable, Sendable {
     /// The length of one bucket, in milliseconds.
     package static let width = Double(ClusterTimeline.bucketMilliseconds)
 
-    /// Time of the end of the last bucket.
     package var end: Double { start + Double(buckets.count) * Self.width }
 
     init(start: Double, confirms: [Int]) {
@@ -27,7 +26,7 @@ package struct ConfirmTrack: Hashable, Sendable {
     mutating func merge(start newStart: Double, confirms: [Int], keeping span: Double) {
         guard !confirms.isEmpty else { return }
         let position = ((newStart - start) / Self.width).rounded()
-        // Newer buckets replace the track if they begin before it, or more than `span` after its end.
+        // Start the track over if the new buckets begin before its start, or more than `span` after its end.
         let beginsWithinSpan = position * Self.width <= Double(buckets.count) * Self.width + span
         guard position >= 0, beginsWithinSpan, !buckets.isEmpty else {
             start = newStart
@@ -55,9 +54,11 @@ package struct ConfirmTrack: Hashable, Sendable {
     mutating func extend(by newer: ConfirmTrack, atMost span: Double) -> Bool {
         let limit = Int(span / Self.width)
         guard buckets.count < limit, !buckets.isEmpty else { return false }
-        let shift = bucketIndex(nearest: newer.start)
-        for (offset, count) in newer.buckets.enumerated() where shift + offset >= buckets.count - 1 {
-            let index = shift + offset
+        let indexOfNewerStart = bucketIndex(nearest: newer.start)
+        for (offset, count) in newer.buckets.enumerated() {
+            let index = indexOfNewerStart + offset
+            // Skip the buckets that this track already has, except for its last one, which may have been incomplete.
+            guard index >= buckets.count - 1 else { continue }
             guard index < limit else { break }
             if index > buckets.count { buckets += [Int?](repeating: nil, count: index - buckets.count) }
             if index < buckets.count { buckets[index] = count } else { buckets.append(count) }
@@ -70,7 +71,6 @@ package struct ConfirmTrack: Hashable, Sendable {
         if let last = buckets.lastIndex(where: { ($0 ?? 0) > 0 }) { lastConfirm = time(of: last) }
     }
 
-    /// Time of the beginning of a bucket.
     func time(of bucket: Int) -> Double { start + Double(bucket) * Self.width }
 
     /// The index of the bucket whose beginning is nearest to a time. It may lie outside the track.

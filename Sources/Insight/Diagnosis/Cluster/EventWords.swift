@@ -32,7 +32,9 @@ extension ClusterTimeline.Event {
         case .nodeDown: phrase = "is down"
         case .nodeUp: phrase = "starts"
         case .nodeServing: phrase = "is back in service"
-        case .minority: phrase = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
+        case .minority:
+            // Only events from Warren's own cluster have no state, and its nodes close connections in a minority.
+            phrase = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
         case .drained: phrase = "goes into maintenance"
         case .cut where isOfOneLink: return text + " is cut"
         case .cut: phrase = "cut off"

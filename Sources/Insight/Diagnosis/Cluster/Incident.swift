@@ -20,7 +20,8 @@ package struct Incident: Hashable, Sendable {
     /// A leader or a majority that is lost within this many milliseconds after an incident is a consequence of that
     /// incident.
     package static let consequenceSpan = 5_000.0
-    /// How many milliseconds of confirms before an incident are treated as part of the incident.
+    /// The confirms of this many milliseconds before an incident are shown in its chart, and always count towards a
+    /// queue's usual pause between confirms.
     package static let leadTime = 500.0
     /// A pause in confirms is attributed to an incident if it begins within this many milliseconds after the incident.
     package static let maxPauseDelay = 1_500.0
@@ -70,7 +71,8 @@ extension ClusterLog {
         return events.filter { $0.kind == .restarted && $0.at >= incident.at && $0.earliest <= incident.at }
     }
 
-    /// The restart, detected only from the uptime, of the node that holds a queue's only copy; nil if there was none.
+    /// The event of an incident in which the node with a queue's only copy restarted; nil if there is none. Such events
+    /// exist only for restarts that were detected from a node's uptime.
     package func restart(of queue: Queue, in incident: Incident) -> ClusterTimeline.Event? {
         restarts(in: incident).first { queue.members == [$0.node] }
     }
@@ -99,9 +101,9 @@ extension ClusterLog {
             }
             switch event.kind {
             case .restarted:
-                let continuesLastIncident =
-                    incidents.last.map { $0.cause.kind == .restarted && event.earliest <= $0.at } == true
-                if !continuesLastIncident { incidents.append(Incident(cause: event)) }
+                // Restarts whose possible times overlap are one incident.
+                if let last = incidents.last, last.cause.kind == .restarted, event.earliest <= last.at { continue }
+                incidents.append(Incident(cause: event))
             case _ where isPartOfRestart: break
             case .nodeDown where incidents.last?.isLeaderLoss(on: event.node, shortlyBefore: event.at) == true:
                 // Polls may show the new leader before they show that the old leader's node is down: this is the same

@@ -27,8 +27,8 @@ extension NodeEvidence {
     static let reconnectTime: Milliseconds = 4_000
     /// How long a node that has returned may take to join the others and to start its members.
     private static let joinTime: Milliseconds = 10_000
-    /// Before a node is blamed, how long to wait for the next report of a peer that has just reached it. That report
-    /// takes longer if a link is cut.
+    /// If one peer cannot reach a node that another peer has just reached, wait this long for the second peer's next
+    /// report before blaming the node. That report takes longer if a link is cut.
     private static let peerWait: (usual: Milliseconds, acrossCutLink: Milliseconds) = (2_000, 12_000)
     /// How many reports must miss a node before it is blamed. More are required behind a load balancer, because the
     /// next report may come from a peer that reaches the node.
@@ -52,16 +52,16 @@ extension NodeEvidence {
     private static let dataProofWait: Milliseconds = 6_000
     /// A link is cut if lists have shown it without traffic for this long.
     private static let minIdleTime: Milliseconds = 4_000
-    /// A list that shows a link without traffic counts for this long.
+    /// A list of nodes that shows a link without traffic remains evidence of a cut for this long.
     private static let maxIdleAge: Milliseconds = 8_000
-    /// A lack of traffic counts only once both ends of a link have been in their states for this long.
+    /// A link without traffic counts as cut only if neither of its nodes has changed its state within this time.
     private static let trafficSettleTime: Milliseconds = 15_000
     /// A link is assumed to have been cut this long before a list first showed it without traffic.
     private static let idleLead: Milliseconds = 5_000
-    /// A report that shows a cut link or a stalled list counts for this long.
+    /// A report remains evidence of a cut link, or of stalled lists, for this long.
     private static let maxTroubleAge: Milliseconds = 15_000
-    /// The number of node lists that must arrive without delay before lists no longer count as stalled, if a link is
-    /// cut and the requests go through a load balancer.
+    /// While a link is cut, a load balancer may lead to nodes that the cut does not delay. So this many node lists must
+    /// arrive promptly through it to show that a stall is over.
     private static let minPromptListsViaBalancer = 8
     /// This many of the latest reports are searched for one that came through a load balancer.
     private static let recentReportCount = 12
@@ -129,9 +129,11 @@ extension NodeEvidence {
         if node.isAway { return misses }
         // Ignore misses in member reports if a node list has found the node since, because a single queue member may
         // just be slow.
-        if !isList, reports.contains(where: { $0.isList && $0.finds(name) && $0.requestedAt >= firstMiss.requestedAt })
-        {
-            return []
+        if !isList {
+            let isInLaterList = reports.contains {
+                $0.isList && $0.finds(name) && $0.requestedAt >= firstMiss.requestedAt
+            }
+            if isInLaterList { return [] }
         }
         // If another peer has just found the node, wait for that peer's next report before blaming the node.
         let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
@@ -207,7 +209,7 @@ extension NodeEvidence {
     private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let times = listedAloneTimes[old.name], names.count > 1 else { return nil }
         let wasMissedSince = (misses.last?.requestedAt ?? 0) > times.upperBound
-        let failsHeartbeats = heartbeatRuns[old.name]?.isConfirmed == true
+        let failsHeartbeats = heartbeatRuns[old.name]?.isFailureConfirmed == true
         guard !wasMissedSince, !failsHeartbeats else { return nil }
         return Verdict(
             state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[old.name],
@@ -218,19 +220,21 @@ extension NodeEvidence {
     /// heartbeats succeed, or if the failure is not certain yet.
     private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let run = heartbeatRuns[old.name], run.fails else { return nil }
+        // A heartbeat that got no answer does not show exactly when the node failed, so allow a margin.
         let failingSince = run.since + (run.answer == .silent ? Self.orderMargin : 0)
-        // Look for a peer that confirms the failure. One without a majority counts only after repeated failures.
+        // Look for a peer that confirms the failure. A peer without a majority counts only once several heartbeats have
+        // failed.
         let firstLoss = firstPeerLoss(of: old.name, during: run)
-        let miss = misses.first { $0.receivedAt >= run.since } ?? (run.isConfirmed ? firstLoss : nil)
+        let miss = misses.first { $0.receivedAt >= run.since } ?? (run.isFailureConfirmed ? firstLoss : nil)
         let isMissed = miss != nil
         // Without such a peer, the heartbeats must have failed repeatedly, and no peer may have reached the node since
         // they began to fail.
         if !isMissed {
-            guard run.isConfirmed else { return nil }
+            guard run.isFailureConfirmed else { return nil }
             if reports.contains(where: { $0.requestedAt >= failingSince && $0.finds(old.name) }) { return nil }
         }
         // Date the failure from the first failed heartbeat if the heartbeats alone prove it, or else from the miss.
-        let isProvenByHeartbeats = run.isConfirmed && (foundAt[old.name] ?? 0) < failingSince
+        let isProvenByHeartbeats = run.isFailureConfirmed && (foundAt[old.name] ?? 0) < failingSince
         let missedAt = isProvenByHeartbeats ? 0 : (miss?.requestedAt ?? 0)
         let lastHealthyAt = [run.answeredAt, foundAt[old.name]].compactMap { $0 }.max()
         let silentVerdict = Verdict(
@@ -255,7 +259,8 @@ extension NodeEvidence {
         _ old: ClusterNode, _ misses: [Report], refining silentVerdict: Verdict, run: HeartbeatRun, isMissed: Bool
     ) -> Verdict? {
         var verdict = silentVerdict
-        // A refused connection alone does not prove that the node is down, because a drained node refuses them too.
+        // A refused connection alone does not prove that the node is down, because a drained node refuses them too. It
+        // does if the node is not listed as drained, and a request has since failed because a member's node was gone.
         let isGoneUndrained = memberGoneAt > run.since && drained[old.name] == nil
         guard isMissed || isKnownNotToRun(old) || isGoneUndrained else {
             verdict.state = .unknown
@@ -291,10 +296,11 @@ extension NodeEvidence {
         else { return .down }
         // If its members stopped just before the node disappeared, RabbitMQ has stopped before its Erlang VM, as in
         // `rabbitmqctl stop_app` or a shutdown.
-        if let times = stopped[old.name], firstMiss.requestedAt - times.upperBound < Self.cleanStop.beforeMiss,
-            times.lowerBound - (dataProvenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
-        {
-            return .stopped
+        if let stoppedTimes = stopped[old.name] {
+            let lastRanAt = dataProvenAt[old.name] ?? 0
+            let ranUntilStop = stoppedTimes.lowerBound - lastRanAt < Self.cleanStop.afterRunning
+            let disappearedAfterStop = firstMiss.requestedAt - stoppedTimes.upperBound < Self.cleanStop.beforeMiss
+            if ranUntilStop, disappearedAfterStop { return .stopped }
         }
         let awaitsMemberReport =
             memberReport.requestedAt < firstMiss.requestedAt
@@ -302,7 +308,8 @@ extension NodeEvidence {
         return awaitsMemberReport ? nil : .down
     }
 
-    /// The verdict for a node that has not rejoined at least half of the cluster since a partition (split brain).
+    /// The verdict for a node that is still separated from at least half of the cluster after a partition has ended
+    /// (split brain).
     private func splitBrainVerdict(_ old: ClusterNode) -> Verdict? {
         guard let separatedPeers = partitions[old.name], separatedPeers.count * 2 >= names.count, let listedAt else {
             return nil
@@ -326,6 +333,7 @@ extension NodeEvidence {
             evidence: "answers this console, but not its peers")
 
         if let ownReport = reportShowingCutOff(old, firstMiss: firstMiss, lastMiss: lastMiss, lastSeenAt: lastSeenAt) {
+            // Without answered heartbeats, the node is known to have run only until its own report.
             if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.requestedAt, ownReport.requestedAt) }
             let wasNotRunning = old.state == .down || old.state == .stopped
             let mayBeStarting = wasNotRunning && ownReport.requestedAt - lastSeenAt < Self.minCutOffDelay
@@ -350,7 +358,8 @@ extension NodeEvidence {
         // which of the missing nodes it waited for, so it may have been this one.
         let mayHaveStalledList = lastMiss.wasStalled && ![.down, .stopped].contains(old.state)
         let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
-        guard let state = isSilent ? .silent : stoppedOrDown(old, misses) else { return nil }
+        let decidedState: NodeState? = isSilent ? .silent : stoppedOrDown(old, misses)
+        guard let state = decidedState else { return nil }
         verdict.state = state
         verdict.evidence =
             state == .stopped
@@ -365,11 +374,9 @@ extension NodeEvidence {
         -> Report?
     {
         let ownReports = minorityReports(of: old.name)
-        guard let latest = ownReports.last, latest.receivedAt > firstMiss.requestedAt,
-            heartbeatRuns[old.name]?.fails != true
-        else {
-            return nil
-        }
+        let failsHeartbeats = heartbeatRuns[old.name]?.fails == true
+        guard let latest = ownReports.last, latest.receivedAt > firstMiss.requestedAt, !failsHeartbeats
+        else { return nil }
         // A silent node may have been frozen, and a report from before or after the freeze proves nothing. So the
         // report must be newer than the last evidence of silence, or one must fall entirely within the silence.
         if old.state != .silent || latest.requestedAt > lastSeenAt { return latest }
@@ -383,7 +390,7 @@ extension NodeEvidence {
     private func wasAnotherMissed(than name: String, before report: Report) -> Bool {
         reports.contains { earlier in
             let isJustBefore =
-                earlier.requestedAt < report.requestedAt && earlier.receivedAt > report.requestedAt - Self.waitTime
+                earlier.requestedAt < report.requestedAt && earlier.receivedAt > report.requestedAt - Self.minStallTime
             return isJustBefore && earlier.hasMiss && earlier.finds(name)
         }
     }
@@ -399,9 +406,10 @@ extension NodeEvidence {
         guard let first = ownReports.first, let last = ownReports.last else {
             return stillAwayVerdict(old)
         }
-        // Require a second report, or one that waited for a silent peer. The node must also not be failing its
-        // heartbeats.
-        guard ownReports.count > 1 || last.wasStalled, heartbeatRuns[old.name]?.fails != true else { return nil }
+        // A single report is enough only if it waited for a silent peer.
+        let hasEnoughReports = ownReports.count > 1 || last.wasStalled
+        let failsHeartbeats = heartbeatRuns[old.name]?.fails == true
+        guard hasEnoughReports, !failsHeartbeats else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
         var verdict = Verdict(
             state: .cutOff, since: first.requestedAt, seenAt: last.requestedAt, notBefore: foundAt[old.name])
@@ -491,7 +499,8 @@ extension NodeEvidence {
                 : nil
         }
         // The node is reachable, but its queue members were stopped. It is degraded once that has lasted long enough.
-        if let times = stopped[name], lastSignAt - times.upperBound < Self.joinTime || old.state == .degraded {
+        let hasRecentlyStoppedMembers = stopped[name].map { lastSignAt - $0.upperBound < Self.joinTime } ?? false
+        if let times = stopped[name], hasRecentlyStoppedMembers || old.state == .degraded {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
             let stoppedFor = times.upperBound - times.lowerBound
             guard stoppedFor > wait else { return nil }
@@ -500,9 +509,10 @@ extension NodeEvidence {
                 evidence: "is connected, but its quorum queue members are not running")
         }
         guard wasServing || hasReturned(old, lastSighting: lastSighting, awayAt: lastSeenAt) else { return nil }
+        let failsHeartbeats = heartbeatRuns[name]?.isFailureConfirmed == true
         return Verdict(
             state: .running, since: since, seenAt: lastSignAt,
-            evidence: heartbeatRuns[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
+            evidence: failsHeartbeats ? "answers the other nodes, but not this console" : "")
     }
 
     /// Whether `lastSighting`, the last report that reached an unavailable node, proves that the node serves again.
@@ -594,8 +604,9 @@ extension NodeEvidence {
         if let times = disputedMisses(of: other, by: node.name, inquiry) { return times }
         // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss one end
         // and then the other.
-        guard let otherMissed = disputedMisses(of: other, by: "", inquiry),
-            let nodeMissed = disputedMisses(of: node, by: "", inquiry)
+        let unknownObserver = ""
+        guard let otherMissed = disputedMisses(of: other, by: unknownObserver, inquiry),
+            let nodeMissed = disputedMisses(of: node, by: unknownObserver, inquiry)
         else { return nil }
         let since = max(otherMissed.since, nodeMissed.since)
         let seenAt = min(otherMissed.seenAt, nodeMissed.seenAt)
@@ -628,11 +639,13 @@ extension NodeEvidence {
     /// Whether a link is known to work: it has worked recently, and since then it has not been idle and no report has
     /// missed only one of its ends.
     func isConfirmed(_ pair: Pair, at now: Double) -> Bool {
-        guard let link = links[pair], let workedAt = link.workedAt, link.idle == nil, now - workedAt < Self.linkLifetime
-        else {
-            return false
+        guard let link = links[pair], let workedAt = link.workedAt else { return false }
+        let hasWorkedRecently = now - workedAt < Self.linkLifetime
+        guard hasWorkedRecently, link.idle == nil else { return false }
+        return !reports.contains { report in
+            let missesOnlyOneEnd = report.misses(pair.one) != report.misses(pair.other)
+            return report.requestedAt > workedAt && missesOnlyOneEnd
         }
-        return !reports.contains { $0.requestedAt > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
     }
 
     /// Whether the broker's lists are stalled because the nodes are still waiting for a silent peer. It takes them a
@@ -652,10 +665,9 @@ extension NodeEvidence {
 
     /// Whether a recent report has waited for a silent node, and too few prompt lists have followed it.
     private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Double) -> Bool {
-        guard report.wasStalled || report.reaches.values.contains(.silent), now - report.receivedAt < Self.maxTroubleAge
-        else {
-            return false
-        }
+        let hasWaitedForSilentNode = report.wasStalled || report.reaches.values.contains(.silent)
+        let isRecent = now - report.receivedAt < Self.maxTroubleAge
+        guard hasWaitedForSilentNode, isRecent else { return false }
         let promptListCount = reports.count {
             $0.observer == report.observer && $0.isList && !$0.wasStalled && $0.requestedAt > report.requestedAt
         }

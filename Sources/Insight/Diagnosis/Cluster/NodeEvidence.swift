@@ -8,7 +8,6 @@ struct NodeEvidence: Sendable {
     /// A run of consecutive heartbeats to one node that all had the same result.
     struct HeartbeatRun: Sendable {
         var answer: Heartbeat
-        /// When the run began.
         var since: Double
         /// When the last successful heartbeat was sent, which may have been before this run.
         var answeredAt: Double?
@@ -17,7 +16,7 @@ struct NodeEvidence: Sendable {
         var replyTime: Double
         /// Whether the node has failed two heartbeats while another node answered in between. This rules out the
         /// console's own network as the cause.
-        var isConfirmed = false
+        var isFailureConfirmed = false
 
         var fails: Bool { answer == .refused || answer == .silent }
     }
@@ -51,7 +50,7 @@ struct NodeEvidence: Sendable {
 
         /// Whether the answer took so long that the observer must have waited for a silent node. RabbitMQ waits 5 s or
         /// more for such a node, except in the status of a quorum queue on 4.3.
-        var wasStalled: Bool { receivedAt - requestedAt > NodeEvidence.waitTime }
+        var wasStalled: Bool { receivedAt - requestedAt > NodeEvidence.minStallTime }
 
         /// Whether the report shows a node as unreachable from the observer.
         func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
@@ -67,7 +66,7 @@ struct NodeEvidence: Sendable {
         var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
     }
 
-    /// Two nodes, in the order of their names.
+    /// The two ends of a link. The names are sorted, so that both directions give the same value.
     struct Pair: Hashable, Sendable, Comparable {
         let one, other: String
 
@@ -79,7 +78,7 @@ struct NodeEvidence: Sendable {
     }
 
     /// The response time above which the answering node is assumed to have waited for a silent peer.
-    static let waitTime: Milliseconds = 3_500
+    static let minStallTime: Milliseconds = 3_500
     /// The minimum response time of a stalled node list that can be trusted. RabbitMQ releases that wait this long mark
     /// the silent node as not running, whereas those that give up sooner list it as running.
     private static let minWaitToNameSilentNode: Milliseconds = 9_000
@@ -96,7 +95,7 @@ struct NodeEvidence: Sendable {
     private static let slowReplyTime: Milliseconds = 2_000
     /// Heartbeats must fail for this long to confirm that a node is unreachable.
     private static let minFailureTime: Milliseconds = 1_000
-    /// After this time without an answer, the console's own network may have been down.
+    /// If no node has answered for this long, the console's own network may have been down.
     private static let maxBreak: Milliseconds = 4_000
     /// A node that has listed only itself for this long, with no sign of the others, is taken to be the whole cluster.
     private static let maxStrayTime: Milliseconds = 600_000
@@ -109,11 +108,11 @@ struct NodeEvidence: Sendable {
     /// reports.
     private static let comparedReportsViaBalancer = 6
 
-    /// The nodes of the last list, or else the members of quorum queues.
+    /// The names in the last list of nodes. Until there is such a list, the nodes that host members of quorum queues.
     private(set) var names: Set<String> = []
     /// When the last list of nodes was asked for.
     private(set) var listedAt: Double?
-    /// The nodes that are listed as drained, and when that answer first came.
+    /// The nodes that are listed as drained, and when each was first listed that way.
     private(set) var drained: [String: Double] = [:]
     /// For each node, the peers that it has not rejoined since a partition.
     private(set) var partitions: [String: [String]] = [:]
@@ -179,10 +178,10 @@ struct NodeEvidence: Sendable {
             return false
         }
         // A node that has listed only itself for very long, with no sign of the others, is now the whole cluster.
-        if let times = listedAloneTimes[name],
-            times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > Self.maxStrayTime
-        {
-            return false
+        if let aloneTimes = listedAloneTimes[name] {
+            let lastSignOfCluster = foundAt.values.max() ?? 0
+            let aloneFor = aloneTimes.upperBound - max(aloneTimes.lowerBound, lastSignOfCluster)
+            if aloneFor > Self.maxStrayTime { return false }
         }
         // The node is a stray if another node still serves, or if its own service was interrupted. Otherwise it is the
         // last node of the cluster.
@@ -230,7 +229,7 @@ struct NodeEvidence: Sendable {
             // A slow success starts a new run, because the node may have been frozen in the meantime.
             let continues = run.fails ? wasConnected : run.replyTime < Self.slowReplyTime
             if continues { run.since = old.since }
-            run.isConfirmed = run.fails && signal.from - run.since >= Self.minFailureTime
+            run.isFailureConfirmed = run.fails && signal.from - run.since >= Self.minFailureTime
         } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
             // The result is new. A successful first heartbeat is no change, unless the last report missed the node.
             changedAt = signal.to
@@ -246,9 +245,9 @@ struct NodeEvidence: Sendable {
     ) {
         // The previous list had only one node, and this list has that node and others. So the previous list, for
         // example the first through a load balancer, may have come from a stray node.
-        if names.count == 1, listed.count > 1, signal.node.isEmpty || !names.contains(signal.node), let listedAt,
-            let name = names.first, listed[name] != nil
-        {
+        let hasGrownFromOneNode = names.count == 1 && listed.count > 1
+        let mayBeFromAnotherNode = signal.node.isEmpty || !names.contains(signal.node)
+        if hasGrownFromOneNode, mayBeFromAnotherNode, let listedAt, let name = names.first, listed[name] != nil {
             listedAloneTimes[name] = listedAt...listedAt
         }
         let report = addReport(listed, signal, isList: true)
@@ -297,7 +296,8 @@ struct NodeEvidence: Sendable {
         let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
         if reachedNodes.count * 2 > clusterSize { return .majority }
         if missedNodes.count * 2 > clusterSize { return .minority }
-        guard reaches.count == clusterSize else { return .undecided }
+        let coversAllNodes = reaches.count == clusterSize
+        guard coversAllNodes else { return .undecided }
         // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.
         func answersConsole(_ name: String) -> Bool {
             guard let run = heartbeatRuns[name], !run.fails else { return false }
@@ -323,6 +323,8 @@ struct NodeEvidence: Sendable {
             reaches: reaches, standing: standing(of: reaches, isList: isList, at: signal.from))
         store(report)
         for (name, reach) in reaches {
+            // A report of queue members can prove that any of their nodes has its data, and a list only that its
+            // observer has. `-infinity` marks the node as one of which such a proof is expected.
             let couldProveData = !isList || name == report.observer
             if couldProveData, dataProvenAt[name] == nil { dataProvenAt[name] = -.infinity }
             if !isList { recordMemberState(reach, on: name, at: report.requestedAt) }
@@ -365,6 +367,7 @@ struct NodeEvidence: Sendable {
         if reach != .stopped {
             stopped[name] = nil
         } else if time > (dataProvenAt[name] ?? 0) {
+            // The report is newer than the last proof that the node was working.
             stopped[name] = (stopped[name]?.lowerBound ?? time)...time
         }
     }
@@ -380,7 +383,7 @@ struct NodeEvidence: Sendable {
         let provesData = report.isList ? name == report.observer : reach == .up
         if provesData {
             dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.requestedAt)
-            // A node that has proved this since it last listed only itself is no longer a stray.
+            // A node is no longer a stray if it has proved that it has its data since it last listed only itself.
             if report.requestedAt > (listedAloneTimes[name]?.upperBound ?? .infinity) { listedAloneTimes[name] = nil }
         }
         guard !report.isViaBalancer, name != report.observer else { return }

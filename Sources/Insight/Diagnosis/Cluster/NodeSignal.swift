@@ -6,7 +6,7 @@ package struct NodeSignal: Hashable, Sendable, Codable {
     package enum Reach: String, Hashable, Sendable, Codable {
         /// The node answers.
         case up
-        /// Only in an answer about a replicated queue: the node answers, but its member of that queue is not running.
+        /// The node answers, but a quorum queue member that it hosts is not running. A list of nodes never shows this.
         case stopped
         /// The node is connected, but did not answer in time.
         case silent

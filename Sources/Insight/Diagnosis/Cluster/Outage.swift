@@ -35,10 +35,10 @@ package enum Outage: Hashable, Sendable {
 }
 
 extension ClusterLog.Queue {
-    /// The time before the incident in which the usual pause is measured, milliseconds.
+    /// The confirms of this many milliseconds before an incident show how long the queue normally pauses between them.
     private static let baselineSpan = 5_000.0
-    /// In the demo, only this many of the latest pauses between confirms count as usual. The demo publishes faster
-    /// shortly before a fault, and its earlier, longer pauses would hide a short outage.
+    /// The demo publishes faster shortly before a fault, and the longer pauses between its earlier confirms would hide
+    /// a short outage. So in the demo, an outage is compared with only this many of the last pauses before it.
     private static let demoPauses = 100
     /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
     private static let maxPauseDelay = Incident.maxPauseDelay
@@ -92,8 +92,9 @@ extension ClusterLog.Queue {
 
     /// Classifies the pauses between consecutive confirm times.
     ///
-    /// - Returns: The lengths of the pauses before the incident. Of the pauses that the incident may have caused, the
-    ///   longest that was fully recorded, and the length of any longer one that was not.
+    /// - Returns: `before` has the lengths of the pauses before the incident. `longest` is the longest fully recorded
+    ///   pause that the incident may have caused. `longestUnrecorded` is the length of such a pause that overlaps a gap
+    ///   in the recording.
     private static func pauses(between confirms: [Double], in track: ConfirmTrack, around incident: Incident) -> (
         before: [Double], longest: (from: Double, to: Double)?, longestUnrecorded: Double
     ) {

@@ -16,7 +16,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     package var online: [String]
     /// Whether it survives a restart of its node; nil if the broker does not say.
     package var isDurable: Bool?
-    /// The leader's term; nil if unknown.
+    /// The Raft term that the leader reports; nil if that is unknown.
     package var term: Int?
     /// The state that each member reports of itself; empty if the broker does not tell.
     package var replicas: [ReplicaStatus] = []
@@ -26,9 +26,9 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
         id = queue.id
         isDurable = queue.durable
         let mirrors = queue.mirrors ?? []
-        type = mirrors.isEmpty ? queue.type ?? .classic : .mirrored
+        type = mirrors.isEmpty ? (queue.type ?? .classic) : .mirrored
         members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
-        leader = queue.isDown ? nil : queue.leader ?? queue.node
+        leader = queue.isDown ? nil : (queue.leader ?? queue.node)
         online = queue.online ?? (queue.isDown ? [] : members)
         apply(replicas)
     }

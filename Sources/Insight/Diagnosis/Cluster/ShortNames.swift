@@ -27,7 +27,7 @@ package struct ShortNames: Hashable, Sendable {
     }
 
     /// Whether the full names are so long that the short ones are better even where there is room.
-    package var isPreferred: Bool { names.first?.whole.count ?? 0 > Self.maxLength }
+    package var isPreferred: Bool { names.contains { $0.whole.count > Self.maxLength } }
 
     /// Replaces each full node name in a text with its short name.
     package func shorten(_ text: String) -> String {
@@ -59,7 +59,8 @@ package struct ShortNames: Hashable, Sendable {
             return wordsByName.allSatisfy { nameWords in nameWords[nameWords.count - fromEnd] == expectedWord }
         }
         let suffixLength = sharedSuffix.count
-        // A bare number is not a name, so keep the words before it, back to the beginning of the host.
+        // A short name should not start with a number, so `mq-2` is not shortened to `2`. Add shared words back until
+        // every name starts with a letter, but do not go back past the "@".
         while start > 0, firstWords[start - 1].last != "@",
             wordsByName.contains(where: { $0[start].first?.isLetter != true })
         {

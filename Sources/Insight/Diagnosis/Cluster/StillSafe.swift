@@ -12,7 +12,6 @@ package struct StillSafe: Sendable {
     package private(set) var inMinority: [String] = []
     /// Replicated queues that one more failure would stop.
     private var atRisk: [String] = []
-    /// Queues without replicas, each with its node.
     private var unreplicated: [(queue: String, node: String)] = []
     /// Streams with several replicas. No response shows whether those replicas have caught up.
     private var streams: [String] = []
@@ -22,7 +21,6 @@ package struct StillSafe: Sendable {
     /// Whether the location of every queue on the broker is known.
     private var hasAllQueues: Bool
 
-    /// Whether the nodes that serve are a majority.
     package var hasMajority: Bool { up * 2 > total }
     /// Whether the cluster is known to be safe: the nodes are known, form a majority and reach each other, and no queue
     /// has lost its majority.
@@ -60,7 +58,8 @@ package struct StillSafe: Sendable {
     private mutating func add(unwatched queue: QueueLeadership) {
         // If all nodes are known, a member on an unlisted node counts as down. Otherwise such a queue cannot be judged.
         let knowsAllNodes = cluster.hasAllNodes && total > 0
-        guard !queue.members.isEmpty, knowsAllNodes || queue.members.allSatisfy({ cluster[$0] != nil }) else {
+        let canJudgeMembers = knowsAllNodes || queue.members.allSatisfy { cluster[$0] != nil }
+        guard !queue.members.isEmpty, canJudgeMembers else {
             hasAllQueues = false
             return
         }

@@ -15,7 +15,6 @@ enum DeadLetterFate: Hashable, Sendable {
 
     var isLost: Bool { if case .kept = self { false } else { true } }
 
-    /// What the queue does with such a message.
     var verb: String { isLost ? "drops" : "dead-letters" }
 
     /// Whether a dead-letter exchange is configured but does not work.
@@ -30,7 +29,7 @@ enum DeadLetterFate: Hashable, Sendable {
         }
     }
 
-    /// "they go to orders.dlq", or why they are lost.
+    /// Says where the messages go, as in "they go to orders.dlq", or why they are lost.
     var clause: String {
         switch self {
         case .kept(let queues): queues.isEmpty ? "they are dead-lettered" : "they go to \(queues.listed)"

@@ -2,7 +2,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 extension Facts {
-    /// The shovels and federation links that are running.
+    /// The running shovels and federation links, sorted by their IDs.
     var connectedForwarders: [Forwarder] {
         let all = observed.shovels.values.map(\.forwarder) + observed.federationLinks.values.map { Forwarder($0.info) }
         return all.filter { $0.isConnected == true }.sorted { $0.id < $1.id }

@@ -9,7 +9,7 @@ final class Facts {
     private static let lagIntervals = 2.0
     /// The lag that is assumed for a broker whose figures are always current.
     private static let minLag: Seconds = 1
-    /// A counter has stopped once it has missed this many of the events that its rate predicts.
+    /// A counter counts as stopped once it has stood still for this many times the average interval between its events.
     private static let eventsUntilStopped = 3.0
     /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
     private static let clearingTime: Seconds = 15
@@ -75,11 +75,13 @@ final class Facts {
     /// The warnings and critical problems that their rules have found within the ``clearingTime``.
     var recentAlarms: [Problem] { open.values.filter { $0.severity > .info && now - $0.seenAt <= clearingTime } }
 
-    /// The time since a node last left or joined, less the time for which cached responses may still predate that;
-    /// infinite if no node has. When a node leaves, its clients' share of each counter disappears, so a queue's
-    /// counters cannot be compared across such an event.
+    /// For how long the broker's responses have reflected the current set of nodes; infinite if no node has left or
+    /// joined. When a node leaves, its clients' share of each counter disappears, so a queue's counters cannot be
+    /// compared across such an event.
     var stableFor: Seconds {
-        observed.nodesChangedAt.map { max(0, now - $0 - Timeline<StatsSample>.cacheAge) } ?? .infinity
+        guard let changedAt = observed.nodesChangedAt else { return .infinity }
+        // For a while after the change, the broker may still answer from its cache.
+        return max(0, now - changedAt - Timeline<StatsSample>.cacheAge)
     }
 
     /// The time since the first reading.
@@ -88,8 +90,8 @@ final class Facts {
     /// The objects that are involved in an open warning or critical problem.
     lazy var troubledObjects = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
 
-    /// The objects of the ongoing queue leaks. These queues are not requested individually, because that would reveal
-    /// nothing new about the leak.
+    /// The queues and other objects that are involved in an open queue leak. These queues are not requested
+    /// individually, because that would reveal nothing new about the leak.
     lazy var leakedQueues = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
 
     /// Whether a list has been read, and the last attempt to read it succeeded.
@@ -118,8 +120,7 @@ final class Facts {
         return cachedQueues[id]
     }
 
-    /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left
-    /// out.
+    /// The queues that hold messages or have had traffic, sorted by name. Streams and Warren's own queues are left out.
     lazy var queues: [QueueFacts] = observed.queues.records.filter(isJudged).keys.sorted().compactMap(queue)
 
     /// Whether a queue belongs in ``queues``. A queue whose settings have not been read yet does not.
@@ -155,7 +156,6 @@ final class Facts {
         return sourcesByTarget
     }()
 
-    /// The policies that set a dead-letter exchange.
     lazy var deadLetterPolicies = PolicyIndex(
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
 
@@ -165,7 +165,7 @@ final class Facts {
     /// The objects about which a rule cannot decide without more readings.
     lazy var doubts = Doubt.all(self)
 
-    /// The pauses of queues that used to get messages without a break.
+    /// One entry for each queue whose steady flow of incoming messages has stopped.
     lazy var silences = Silence.all(self)
 
     /// For each virtual host, the exchanges whose names show that a known task framework uses it.
@@ -179,7 +179,7 @@ final class Facts {
     /// The requests about individual clients, vhosts and nodes that the rules need, including those not yet due.
     lazy var clientQuestions = DetailRequest.aboutClients(self)
 
-    /// The channels of a virtual host, by name.
+    /// Sorted by name.
     func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {
         if let channels = channelsByVhost[vhost.exact] { return channels }
         let channels = (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.channels[$0] }
@@ -200,7 +200,7 @@ final class Facts {
 
     /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
     /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also
-    /// consumes requests, so only drops on connections with a consumer count.
+    /// consumes requests, so drops are taken for replies only if their connection has a consumer.
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
         let channels = observed.channels.values

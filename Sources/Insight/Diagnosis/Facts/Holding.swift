@@ -25,8 +25,8 @@ extension Timeline<StatsSample> {
 }
 
 extension QueueFacts {
-    /// A lower bound for the size of an MQTT message, in bytes. It tells messages from ping responses, which have two
-    /// bytes.
+    /// A lower bound for the size of an MQTT message, in bytes. It is used to distinguish messages from ping responses,
+    /// which have two bytes.
     private static let minMQTTMessageSize = 8
 
     /// A consumer that has held messages for a while.
@@ -53,7 +53,7 @@ extension QueueFacts {
         let channelUnacked = consumer.channel?.last?.unacked
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-        let channelStall = isOnlyConsumerOfChannel ? consumer.channel?.stalledFor ?? 0 : 0
+        let channelStall = isOnlyConsumerOfChannel ? (consumer.channel?.stalledFor ?? 0) : 0
         // A consumer whose channel holds no messages has no part in the queue's stall.
         let stallByQueue = channelUnacked == 0 ? 0 : queueStall
         // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages.
@@ -87,7 +87,7 @@ extension QueueFacts {
             guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
                 sentBytes.last != nil
             else { return nil }
-            // Dividing hides most of the small changes that ping responses cause.
+            // Count in units of the smallest message, so that most two-byte ping responses do not look like progress.
             let progress = sentBytes.map { $0 / Self.minMQTTMessageSize }
             return (client, latest.unacked, quietTime(of: progress, or: queueUnchangedFor))
         }

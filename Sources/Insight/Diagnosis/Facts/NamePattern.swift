@@ -22,7 +22,7 @@ struct NamePattern {
         var pattern: [UInt8] = []
         var generatedLength = 0
         for word in name.utf8.split(omittingEmptySubsequences: false, whereSeparator: \.isSeparator) {
-            // The last byte of the pattern is the separator before this word.
+            // The pattern so far ends with a separator, so look at the byte before that.
             let followsWildcard = pattern.dropLast().last == Self.wildcard
             let hasDigit = word.contains(where: \.isDigit)
             if hasDigit { generatedLength += word.count }

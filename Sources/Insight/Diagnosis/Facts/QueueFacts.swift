@@ -30,10 +30,11 @@ final class QueueFacts {
 
     /// Dead letters are followed to at most this many queues.
     private static let maxTargets = 16
-    /// The number of series of empty `basic.get` calls that a person may cause, because browsing a queue ends with an
-    /// empty get. More series than this indicate an application that polls.
+    /// Browsing a queue ends with a `basic.get` that finds it empty. So the count of such gets indicates a polling
+    /// application only if it has had more than this many different values.
     private static let maxManualPolls = 2
-    /// Two queues get the same messages if their publish rates, sampled at different moments, have at least this ratio.
+    /// Other queues are taken to get the same messages as this one if their publish rate is at least this share of its
+    /// own. The share is well below 1, because the rates are sampled at different moments.
     private static let sameTrafficShare = 0.6
     /// The number of messages by which two counters may differ merely because they were sampled separately.
     private static let roundingSlack = 2
@@ -175,8 +176,8 @@ final class QueueFacts {
     private var isReadByApplication: Bool {
         guard failingSources.isEmpty else { return false }
         if record.hadApplication { return true }
-        let pollingSeriesCount = history.map(\.emptyPolls).rows.count
-        return pollingSeriesCount > Self.maxManualPolls
+        let distinctPollCounts = history.map(\.emptyPolls).rows.count
+        return distinctPollCounts > Self.maxManualPolls
     }
 
     /// Whether the queue only delays messages: nobody consumes it, and its messages are meant to expire and be
@@ -210,7 +211,7 @@ final class QueueFacts {
         // long windows, and a pause in publishing distorts them over short ones.
         return [span, span / 2, span / 8].contains { window in
             let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
-            // That the siblings got nothing in a part of the span proves nothing.
+            // Skip a shorter window in which the siblings got no messages, because it may just be a pause.
             guard siblingRate > 0 || window == span else { return false }
             return siblingRate >= Self.sameTrafficShare * published.rate(over: window)
         }
@@ -243,14 +244,13 @@ final class QueueFacts {
         facts.routing?.deadLetterRoutes(of: id, exchange: exchange, key: rules.deadLetterKey, limit: Self.maxTargets)
     }
 
-    /// The queues that get its dead letters.
     var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
 
-    /// The IDs of ``deadLetterTargets``.
+    /// The queues that this queue's dead letters may reach, sorted by name.
     private lazy var targetIDs: [QueueID] = {
         let names = (deadLetterRoutes ?? []).map(\.route).flatMap { route -> [ExactName] in
-            // An exchange that also feeds this queue could route anywhere if the routing keys are not known. In that
-            // case, count only the queues that the dead letters are certain to reach.
+            // If the route leads back to this queue, the dead-letter exchange also carries ordinary messages, so its
+            // other queues may never get a dead letter. Count only those that are certain to get one.
             let leadsBackHere = route.queues.contains(id.name.exact)
             return leadsBackHere ? route.queues.filter(route.certainQueues.contains) : route.queues
         }
@@ -280,6 +280,7 @@ final class QueueFacts {
         }
         // With at-least-once dead-lettering, a queue keeps its dead letters until they can be routed. Also assume that
         // they are kept if the routes are unknown or out of date.
+        // The broker uses that strategy only if the queue also rejects publishes when it is full.
         let isAtLeastOnce = rules.wantsAtLeastOnce && rules.refusesWhenFull
         guard !isAtLeastOnce, let routing = facts.routing, let routes = deadLetterRoutes, !isNewerThanRouting
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
@@ -359,7 +360,7 @@ final class QueueFacts {
             limit: room.limit, seconds: seconds, refuses: rules.refusesWhenFull, fate: deadLetterFate, head: head)
     }
 
-    /// The messages that a full queue drops first.
+    /// Says whether the queue drops its oldest or its most urgent messages when it is full.
     var head: QueueHead {
         let usesPriorities = record.info?.messagesByPriority?.keys.contains { $0 != Self.defaultPriority } == true
         return QueueHead(hasPriorities: rules["max-priority"] != nil || usesPriorities)

@@ -15,11 +15,9 @@ package protocol Cause: Sendable {
 }
 
 extension Cause {
-    /// By default, nothing more will happen.
     package var outlook: String? { nil }
-    /// By default, a problem gets worse only by its severity.
+    /// With this constant size, a problem counts as worse only if its severity rises.
     package var size: Double { 0 }
-    /// By default, no client is at fault.
     package var clients: [Client] { [] }
 }
 

@@ -7,8 +7,8 @@ struct Doubt {
     let subject: BrokerObject
     let lists: [Source]
 
-    /// The doubts of all rules, except those about a problem that is already open or a list that cannot be read. There
-    /// are doubts only shortly after the start, because later the diagnosis has enough history of its own.
+    /// Collects the doubts of all rules. A doubt is left out if its problem is already open, or if a list that it needs
+    /// cannot be read. There are doubts only shortly after the start, because later there is enough history to decide.
     static func all(_ facts: Facts) -> [Doubt] {
         guard facts.observedFor < facts.periods.trend else { return [] }
         return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in

@@ -36,7 +36,7 @@ package enum Gap: Hashable, Sendable, Codable {
     case undecided([BrokerObject])
     /// These queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
-    /// A node has just left or joined, so the counters of these queues, which may drop messages, do not add up.
+    /// These queues may drop messages, but a node has just left or joined, so their counters cannot prove a loss yet.
     case countersUnsettled(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
@@ -137,8 +137,8 @@ package enum Gap: Hashable, Sendable, Codable {
         }
     }
 
-    /// Everything that was not checked. While a list still awaits its first reading, ``notRead`` stands for all gaps
-    /// except those of unanswered requests.
+    /// Everything that was not checked. Until every list has been read once, the result is only ``notRead`` and the
+    /// gaps for requests that the broker has not answered.
     static func all(_ facts: Facts) -> [Gap] {
         let requestGaps = ofRequests(facts)
         if Source.allCases.contains(where: facts.observed.awaitsFirstReading) { return [.notRead] + requestGaps }
@@ -221,7 +221,6 @@ extension BrokerObject {
 }
 
 extension Gap.Queues {
-    /// Counts the queues of each virtual host.
     fileprivate init(_ ids: [QueueID]) { self.init(ids.map { ($0.vhost, 1) }, uniquingKeysWith: +) }
 
     /// The total over all virtual hosts: "3 queues".

@@ -19,7 +19,6 @@ package struct Mutes: Hashable, Sendable, Codable {
     /// At most one mute for each key. Some may have expired.
     package private(set) var all: [Mute] = []
 
-    /// Mutes nothing.
     package init() {}
 
     /// Mutes a problem until it gets worse, replacing any earlier mute of it, and removes the expired mutes. Times are

@@ -32,16 +32,15 @@ package struct Problem: Sendable {
         package let kind: Kind
         package let subject: BrokerObject
 
-        /// Creates a key. It does not check that a rule would report this kind of problem for this subject.
         package init(kind: Kind, subject: BrokerObject) {
             self.kind = kind
             self.subject = subject
         }
     }
 
-    /// The problem's kind and subject. No two ongoing problems of a log have the same key.
+    /// No two ongoing problems of a log have the same key.
     package let key: Key
-    /// How serious the problem is. This may change while the problem lasts.
+    /// This may change while the problem lasts.
     package internal(set) var severity: Severity
     /// The subject, and the other objects that take part.
     package internal(set) var objects: [BrokerObject]
@@ -51,7 +50,7 @@ package struct Problem: Sendable {
     package internal(set) var parent: Key?
     /// When it began. Unless ``isBeginKnown`` is true, it may have begun earlier.
     package internal(set) var begin: Seconds
-    /// Whether the evidence reaches back to before ``begin``.
+    /// Whether the subject was also observed before ``begin``, so that the problem really began then.
     package internal(set) var isBeginKnown: Bool
     /// When the diagnosis found it.
     package internal(set) var foundAt: Seconds
@@ -78,9 +77,7 @@ package struct Problem: Sendable {
         }
     }
 
-    /// Short for `key.kind`.
     package var kind: Kind { key.kind }
-    /// Short for `key.subject`.
     package var subject: BrokerObject { key.subject }
 }
 
@@ -108,7 +105,6 @@ package struct Chart: Sendable {
     private static let maxSteps = 60.0
     private static let minSteps = 3.0
 
-    /// What ``values`` are.
     package let figure: Figure
     /// The values at evenly spaced times, oldest first. A counter is given as its rate per second.
     package private(set) var values: [Double]
@@ -173,10 +169,8 @@ package struct BrokerObject: Hashable, Sendable, Codable {
     /// The default exchange has an empty name.
     package static func exchange(_ id: ObjectID) -> BrokerObject { BrokerObject(.exchange, id.name, in: id.vhost) }
 
-    /// Its virtual host and name, without its type.
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
 
-    /// The name to display. The default exchange, whose name is empty, gets a placeholder.
     package var title: String { name.isEmpty && type == .exchange ? "(default exchange)" : name }
 
     /// Compares names by their bytes, as a broker does.
@@ -208,12 +202,11 @@ package struct Client: Hashable, Sendable, Codable {
         self.user = user
     }
 
-    /// Its connection as an object of a problem, under the client's name.
+    /// The client's connection, as a problem refers to it. It has the client's name instead of the broker's.
     package var object: BrokerObject { BrokerObject(.connection, name, in: vhost) }
 }
 
 extension Client {
-    /// For a client in the list of connections.
     package init(_ info: ConnectionInfo) {
         self.init(connection: info.name, name: info.title, vhost: info.vhost ?? "", user: info.user)
     }

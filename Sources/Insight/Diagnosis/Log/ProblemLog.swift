@@ -17,7 +17,8 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
     package private(set) var uncountedProtocols: [String] = []
-    /// Whether every list, and every queue that looked suspicious, has been requested once and either read or refused.
+    /// Whether the first check is complete: the broker has answered or refused the requests for all lists, and for all
+    /// queues that looked suspicious.
     /// Once true, it stays true.
     package private(set) var hasLooked = false
     /// Changes whenever any other property may have changed.
@@ -27,7 +28,6 @@ package struct ProblemLog: Sendable, Codable {
         case open, notChecked, roles, uncounted, uncountedProtocols, hasLooked, revision
     }
 
-    /// A log before the first reading.
     package init() {}
 
     /// Makes a log from only a list of nodes, or from the reason why the broker does not respond.
@@ -71,6 +71,7 @@ package struct ProblemLog: Sendable, Codable {
             problem.isSuperseded =
                 problem.subject == .broker ? newKinds.contains(problem.kind) : newSubjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
+                // A problem of the cluster stays open only for lack of readings. Others wait out the clearing time.
                 problem.freshness = problem.kind.isOfCluster ? .stale : .clearing
                 open.append(problem)
                 continue
@@ -112,11 +113,12 @@ package struct ProblemLog: Sendable, Codable {
         {
             return false
         }
-        // Problems of the cluster end at once. But while the broker is unreachable, nothing shows that the others have
-        // ended.
+        // A problem of the cluster ends at once, unless the broker is unreachable. Its rule then fails to find it only
+        // because there are no readings.
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
-        // A problem ends when its queue is deleted. A mere note ends at once, because it raises no alarm if it returns.
-        if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
+        let isQueueDeleted = problem.subject.type == .queue && observed.queues[problem.subject.id] == nil
+        if isQueueDeleted { return true }
+        // A mere note needs no clearing time, because it raises no alarm if it returns.
         if problem.severity == .info { return true }
         // A queue's state and a node's figures are reported rather than inferred, so their problems need no clearing
         // time.
@@ -129,7 +131,8 @@ package struct ProblemLog: Sendable, Codable {
     /// Sets each problem's parent to the first problem that explains it, or to that problem's own parent. One pass is
     /// enough, because ``open`` is sorted so that causes come before their effects.
     ///
-    /// - Parameter slack: How much later than its effect a problem of the cluster may seem to have begun.
+    /// - Parameter slack: A problem of the cluster can still explain an effect that seems to have begun up to this long
+    ///   before it.
     private mutating func linkToCauses(slack: Seconds) {
         var causesByObject: [BrokerObject: [Int]] = [:]
         var clusterCauses: [Int] = []

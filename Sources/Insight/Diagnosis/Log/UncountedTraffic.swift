@@ -72,7 +72,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// unknown unless every message is certain to reach all the queues.
     private static func inflow(from link: Timeline<Link>, in vhost: String, _ facts: Facts) -> Inflow? {
         guard let latest = link.last, !latest.isConsumer else { return nil }
-        // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
+        // An address is /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY (RabbitMQ, "AMQP 1.0"). A message for a
+        // queue is routed as if it were published to the default exchange.
         let parts = (latest.address ?? "").split(separator: "/").compactMap { String($0).removingPercentEncoding }
         guard parts.count > 1 else { return nil }
         let (queues, isExact) =
@@ -101,7 +102,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
             return nil
         }
         let rates = (facts.consumingLinks[id] ?? []).map { rate(of: $0.history, facts) }
-        return rates.count == uncountedConsumers ? rates.reduce(nil, +) : .unknown
+        let areAllLinks = rates.count == uncountedConsumers
+        return areAllLinks ? rates.reduce(nil, +) : .unknown
     }
 
     private static func vhosts(withClients matches: (ConnectionInfo) -> Bool, _ facts: Facts) -> Set<String> {

@@ -10,13 +10,11 @@ package struct Verdict: Sendable {
         /// The problems that the cause explains, in the order of ``Problem/Kind``.
         package let effects: [Problem]
 
-        /// Without effects, the line is the problem alone.
         package init(problem: Problem, effects: [Problem] = []) {
             self.problem = problem
             self.effects = effects
         }
 
-        /// The cause, and then its effects.
         package var problems: [Problem] { [problem] + effects }
         /// The cause, and its effects on the same object. A mute covers only these.
         package var problemsOfSubject: [Problem] { problems.filter { $0.subject == problem.subject } }

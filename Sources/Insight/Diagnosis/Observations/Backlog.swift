@@ -42,8 +42,9 @@ package struct Headroom: Sendable {
             rooms.append((.messages(maximum), Double(maximum) - Double(ready) - Double(keptBack)))
         }
         if let maximum = rules.maxBytes, let readyBytes, readyBytes > 0 {
-            let roomPerReadyMessage = Double(maximum) / Double(readyBytes) - 1
-            rooms.append((.bytes(maximum), Double(ready) * roomPerReadyMessage))
+            // If the limit is three times the current size, there is room for twice as many messages as are ready.
+            let freeToUsedRatio = Double(maximum) / Double(readyBytes) - 1
+            rooms.append((.bytes(maximum), Double(ready) * freeToUsedRatio))
         }
         guard let nearest = rooms.min(by: { $0.messages < $1.messages }) else { return nil }
         limit = nearest.limit

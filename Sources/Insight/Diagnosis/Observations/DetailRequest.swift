@@ -65,10 +65,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     private static let minLooks = 3
     /// How many readings it takes to show whether a user opens short-lived connections regularly.
     private static let decisiveLooks = 6
-    /// Of the clients that have been judged already, at most this many are asked about again at a time.
+    /// At most this many requests about clients and nodes that are not urgent are sent at a time.
     private static let maxFollowedClients = 50
-    /// The time after which a queue with a problem and changing counts is read again, if the queues are screened (see
-    /// ``QueueTable/isScreened``). Other queues are read again after the patience.
+    /// On a broker with too many queues to list them with statistics, a queue that has a problem and changing counts is
+    /// read again after this time. Other queues wait for ``Facts/patience``.
     private static let rereadPause: Seconds = 15
     /// Consumers that have acknowledged a message within this time are working.
     private static let workingTime: Seconds = 20
@@ -96,8 +96,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The queues that should be read individually, in no particular order.
     static func suspects(_ facts: Facts) -> [Suspect] {
         let observed = facts.observed
-        // A screened queue is read for its statistics, and ranking it requires its settings. Any other queue is read
-        // only for the broker's stored samples.
+        // If there are so many queues that only their counts are listed ("screened"), a queue is read to get its
+        // statistics, and ranking it requires its settings. Otherwise it is read only for the broker's stored samples.
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
@@ -110,8 +110,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return (rankedSuspects + workQueuesOfHeldTasks(facts) + exclusiveQueueToIdentify(facts)).uniqued(on: \.id)
     }
 
-    /// The work queues whose scheduling queues hold tasks. Those tasks may be retries, which only the work queue's
-    /// history can show, so the work queue is read even if it is empty.
+    /// Some task frameworks keep the delayed tasks of a work queue in a separate scheduling queue. This returns the
+    /// work queues that have such tasks, even if they are empty, because only their history shows whether the tasks
+    /// are retries.
     private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
         facts.observed.queues.records.compactMap { id, schedulingQueue in
             guard (schedulingQueue.latest?.total ?? 0) > 0,
@@ -138,7 +139,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
         guard existedAtStartup || hasLostHistory else { return nil }
         if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
-        if latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0 { return .changed }
+        let hasSuspiciousCounters = latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0
+        if hasSuspiciousCounters { return .changed }
         let hasPublishingStopped = latest.published > 0 && record.info?.messageStats?.publish?.rate == 0
         return hasPublishingStopped && !record.isExclusive ? .idle : nil
     }

@@ -2,7 +2,6 @@ package import WarrenManagementModel
 
 /// What a node uses of its memory, its disk and its file descriptors at one moment.
 package struct NodeResources: Hashable, Sendable, Codable {
-    /// A level and its limit.
     struct Gauge: Hashable, Sendable, Codable {
         let level: Int
         let limit: Int
@@ -35,7 +34,7 @@ struct NodeRecord: Sendable {
     private(set) var memory = Timeline<Int>()
     private(set) var freeDisk = Timeline<Int>()
     private(set) var descriptors = Timeline<Int>()
-    /// Whether the broker was asked for its own samples.
+    /// Whether the broker has been asked for the history that it stores for this node.
     var hasPast = false
     var writeAheadLog: WriteAheadLog?
     var logAskedAt: Seconds?
@@ -43,11 +42,11 @@ struct NodeRecord: Sendable {
     init(_ resources: NodeResources) { latest = resources }
 
     mutating func record(_ resources: NodeResources, at now: Seconds) {
-        // The node has just restarted, so its earlier history no longer applies.
-        if let uptime = resources.uptime, uptime < (latest.uptime ?? 0),
-            Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
-        {
-            self = NodeRecord(resources)
+        if let uptime = resources.uptime {
+            let hasUptimeFallen = uptime < (latest.uptime ?? 0)
+            let hasJustStarted = Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
+            // After a restart, the node's earlier history no longer applies.
+            if hasUptimeFallen, hasJustStarted { self = NodeRecord(resources) }
         }
         latest = resources
         if let level = resources.memory?.level { memory.append(level, at: now) }

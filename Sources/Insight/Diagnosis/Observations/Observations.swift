@@ -7,7 +7,7 @@ struct Observations: Sendable {
     struct Tracked<Info: Sendable>: Sendable {
         var info: Info
         var history = Timeline<StatsSample>()
-        /// Whether the broker was asked for its own samples.
+        /// Whether the broker has been asked for the history that it stores for this object.
         var hasPast = false
     }
 
@@ -20,12 +20,12 @@ struct Observations: Sendable {
         var isCountRefused = false
         /// The bytes sent to an MQTT client. They stand in for its deliveries, which the broker does not count.
         var sent = Timeline<Int>()
-        /// Its links by their ids, and when they were last asked for.
+        /// The connection's AMQP 1.0 links by their IDs, and when they were last requested.
         var links: [[Int]: Timeline<Link>] = [:]
         var askedAt: Seconds?
     }
 
-    /// A list can be this much older than a response about a single object that arrived before it.
+    /// The figures in a list can be this old, so a response about a single object is preferred to them for this long.
     private static let maxListAge: Seconds = 5
 
     private(set) var broker: BrokerTraits?
@@ -139,11 +139,9 @@ struct Observations: Sendable {
     }
 
     private mutating func record(_ overview: Overview, at now: Seconds) {
-        // Statistics were just turned back on. Drop the histories, because the missing counters would look as if
-        // they had stood still.
-        if self.overview?.statisticsDisabled == true, overview.statisticsDisabled != true {
-            queues.forgetHistories()
-        }
+        let wereStatisticsJustEnabled = self.overview?.statisticsDisabled == true && overview.statisticsDisabled != true
+        // The counters were missing until now, which would look in the histories as if they had stood still.
+        if wereStatisticsJustEnabled { queues.forgetHistories() }
         self.overview = overview
         if let created = overview.connectionsCreated {
             connectionsCreated.append(Optional(created.value).asCount, at: now)
@@ -328,8 +326,8 @@ struct Observations: Sendable {
             var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
-                // At the first reading, the counters hold old traffic and gain nothing. A channel that appears later is
-                // new, so all its traffic is a gain.
+                // Count only the traffic since the previous reading. At the first reading there is none, and for a
+                // channel that has opened since then it is all of its traffic.
                 let previousSample = channel.history.last ?? (isFirstReading ? sample : StatsSample(nil))
                 let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
@@ -350,8 +348,8 @@ struct Observations: Sendable {
     private mutating func addToVhostsWithoutStatistics(
         _ gains: [ExactName: (published: Int, dropped: Int, returned: Int)], at now: Seconds
     ) {
-        for index in vhosts.values.indices
-        where vhosts.values[index].info.messageStats == nil && broker?.isRabbitMQ != true {
+        guard broker?.isRabbitMQ != true else { return }
+        for index in vhosts.values.indices where vhosts.values[index].info.messageStats == nil {
             var sum = vhosts.values[index].history.last ?? StatsSample(nil)
             let gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
             sum.published += gain.published
@@ -384,7 +382,8 @@ struct Observations: Sendable {
     /// derived from the counters.
     private mutating func record(_ past: KeptCounters, ofChannel name: String, at now: Seconds) {
         guard let latest = channels[name]?.history.last else { return }
-        // Deliveries that are neither settled nor held were rejected. Assume that this happened before the samples.
+        // Deliveries that are neither settled nor held were rejected. It is not known when, so assume that they were
+        // all rejected before the broker's oldest sample.
         let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
         channels[name]?.history.prepend(past, at: now) { $0.unacked = max(0, $0.delivered - $0.settled - rejected) }
         channels[name]?.hasPast = true
@@ -438,8 +437,8 @@ struct ShovelRecord {
     /// The number of messages that the shovel has forwarded. It stays at 0 if the broker does not count them.
     var forwarded = Timeline<Int>()
 
-    /// Whether it is running, but its destination is only in a definition that was not read. Static shovels have no
-    /// definition.
+    /// Whether the shovel is running, but its destination is unknown because its definition could not be read. This is
+    /// never true of a static shovel, which has neither a vhost nor a definition.
     var hidesItsTarget: Bool {
         forwarder.isConnected == true && info.vhost != nil && info.definition == nil && info.destination.uri == nil
     }

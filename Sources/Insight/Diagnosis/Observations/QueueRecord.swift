@@ -138,7 +138,8 @@ struct QueueRecord: Sendable {
         record(consumerCount: entry.consumers, at: now)
     }
 
-    /// Whether messages may come and go while its counts stay the same. The list of counts does not include publishes.
+    /// Whether messages may pass through the queue while its row in the list of counts stays the same. That is possible
+    /// because the list does not count publishes.
     var mayChangeUnseen: Bool {
         guard let entry = screening?.entry, entry.consumers != 0 else {
             // Without consumers, messages leave unnoticed if they overflow or expire as fast as new ones arrive.

@@ -21,12 +21,12 @@ struct QueueTable: Sendable {
     /// Whether there are so many queues that only their counts and settings are listed. Suspicious queues are then read
     /// individually.
     private(set) var isScreened = false
-    /// The families with several members, by their vhost and the pattern of their names.
+    /// The groups of two or more queues whose names follow one pattern, such as `reply.*`, by vhost and pattern.
     private(set) var families: [ObjectID: Family] = [:]
     /// When the first list of queues was read.
     private(set) var firstListedAt: Seconds?
 
-    // The last lists. They arrive in any order.
+    // The latest lists of the queues' counts, settings (outlines) and consumers. These lists arrive in any order.
     private var counts: [QueueCounts.Entry] = []
     private var countedAt: Seconds = 0
     /// The position of each queue in `counts`.
@@ -51,8 +51,8 @@ struct QueueTable: Sendable {
 
     // MARK: Readings
 
-    /// Records all queues with their statistics. This ends screening, so its lists are dropped and every queue gets a
-    /// record.
+    /// Records all queues with their statistics. The cheaper lists of counts and settings are then no longer needed, so
+    /// they are dropped, and every queue gets a record.
     mutating func record(_ list: [QueueInfo], at now: Seconds) {
         isScreened = false
         counts = []
@@ -97,7 +97,8 @@ struct QueueTable: Sendable {
     {
         var newcomers: [QueueID] = []
         for (index, entry) in entries.enumerated() {
-            guard let previousIndex = hasSameQueues ? index : places[entry.id]?.index else {
+            let indexInPreviousList = hasSameQueues ? index : places[entry.id]?.index
+            guard let previousIndex = indexInPreviousList else {
                 newcomers.append(entry.id)
                 continue
             }
@@ -130,7 +131,6 @@ struct QueueTable: Sendable {
         applySettings(to: outlines.map(\.id), policies)
     }
 
-    /// Records the consumers of all queues.
     mutating func record(_ list: [ConsumerInfo], at now: Seconds) {
         consumers = Dictionary(grouping: list, by: \.queue)
         for index in records.values.indices {
@@ -193,7 +193,8 @@ struct QueueTable: Sendable {
             guard let pattern = NamePattern(id.name) else { continue }
             members[ObjectID(vhost: id.vhost, name: pattern.text), default: []].append(id)
         }
-        let previousFamilies = exchange(&families, with: [:])
+        let previousFamilies = families
+        families = [:]
         for (name, ids) in members where ids.count > 1 {
             families[name] = Family(members: ids.sorted(), sizes: previousFamilies[name]?.sizes ?? Timeline())
         }

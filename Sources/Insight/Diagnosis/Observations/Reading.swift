@@ -19,7 +19,7 @@ package enum Reading: Sendable, Codable {
     case counts([QueueCounts.Entry])
     /// All queues without statistics. This reading accompanies ``counts(_:)``.
     case settings([QueueOutline])
-    /// The figures of the queues as the screen shows them. They replace those of the previous such reading.
+    /// The figures of the queues as the screen shows them. They replace all figures that this case supplied before.
     case backlogs([Backlog])
     case exchanges([ExchangeInfo])
     case bindings([BindingInfo])
@@ -123,7 +123,7 @@ package struct BrokerTraits: Hashable, Sendable, Codable {
 
 /// The state of one node.
 package struct NodeReport: Hashable, Sendable, Codable {
-    /// ``since`` counts as exact if the change happened at most this long before it.
+    /// ``since`` counts as exact if the node's state changed at most this long before that time.
     private static let exactnessMilliseconds = 10_000.0
 
     /// The node's full name, such as "rabbit@mq-1".
@@ -134,7 +134,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     package var since: Seconds?
     /// The active alarms, "memory" or "disk"; nil if the broker does not report them.
     package var alarms: [String]?
-    /// The nodes that it cannot reach, although they run.
+    /// The running peers that this node cannot reach.
     package var unreachable: [String]
 
     /// Whether ``since`` is within seconds of the change. Nil means false.
@@ -193,7 +193,6 @@ package struct Link: Hashable, Sendable, Codable {
     /// The deliveries that its session has not settled, on any link.
     let unsettled: Int
 
-    /// The links of a connection's sessions.
     package static func all(in sessions: [SessionInfo]) -> [Link] {
         sessions.flatMap { session -> [Link] in
             let publishers = session.incoming.map { (link: $0, isConsumer: false) }

@@ -10,7 +10,8 @@ struct StatsSample: Hashable, Sendable {
     var keptBack = 0
 
     var published = 0
-    /// The publishes that were confirmed. For an exchange, the publishes that it routed, counted once per queue.
+    /// The publishes that were confirmed. For an exchange, the messages that it routed; one that reaches three queues
+    /// counts three times.
     var accepted = 0
     var delivered = 0
     var redelivered = 0
@@ -87,7 +88,7 @@ struct StatsSample: Hashable, Sendable {
 }
 
 extension Timeline<StatsSample> {
-    /// How much older than the previous response a response can be, if it comes from the broker's cache.
+    /// A response from the broker's cache can have figures that are up to this much older than those already received.
     static let cacheAge: Seconds = 30
 
     /// A figure in a list can be this many sampling intervals older than the broker's newest sample.
@@ -97,9 +98,10 @@ extension Timeline<StatsSample> {
     mutating func record(_ sample: StatsSample, at now: Seconds) {
         var sample = sample
         if let last, sample.hasFallen(from: last) {
-            // Counters that are below even their values of `cacheAge` ago were reset. A smaller fall may be a cached
-            // response.
-            if sample.hasFallen(from: value(ago: Self.cacheAge) ?? last) {
+            // A small fall may only mean that the response came from the broker's cache. But no cached response has
+            // counters below those of `cacheAge` ago.
+            let wereCountersReset = sample.hasFallen(from: value(ago: Self.cacheAge) ?? last)
+            if wereCountersReset {
                 self = Timeline()
             } else {
                 sample.raiseCounters(to: last)
@@ -114,8 +116,8 @@ extension Timeline<StatsSample> {
         let localRows = rows
         let step = Seconds(KeptCounters.step)
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
-        // The first local sample may be staler than its time suggests. Stop well before it, because a fresher broker
-        // sample placed before it would make the counters seem to fall.
+        // The figures of the first local sample may be older than its timestamp. So stop well before it. Otherwise a
+        // broker sample with newer figures could come first, and the counters would seem to fall.
         let firstLocalTime = localRows.first?.time ?? now
         let cutoff = firstLocalTime < now ? firstLocalTime - Self.maxListedAge * step : now
         self = Timeline()

@@ -91,7 +91,6 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         return end - oldestRow.time
     }
 
-    /// For how long the value has been the same.
     var unchangedFor: Seconds { rows.last.map { $0.until - $0.time } ?? 0 }
 
     /// How long the value usually stays the same while a condition holds, judging by the pauses that have ended. The
@@ -122,6 +121,7 @@ extension Timeline<Int> {
     /// This counter minus another, at the times of this counter's samples. The result starts where both have values. If
     /// `other` is empty, it is this counter unchanged.
     func subtracting(_ other: Self) -> Self {
+        guard !other.rows.isEmpty else { return self }
         var difference = Self()
         for row in rows where row.until >= other.start {
             for time in [Swift.max(row.time, other.start), row.until] {
@@ -129,7 +129,7 @@ extension Timeline<Int> {
                 difference.append(row.value - otherValue, at: time)
             }
         }
-        return other.rows.isEmpty ? self : difference
+        return difference
     }
 
     /// The change per second over the last `window` seconds, measured from the last sample before the window.
@@ -166,8 +166,8 @@ extension Timeline<Int> {
         return troughOfLastThird > peakOfFirstThird ? totalGrowth : nil
     }
 
-    /// The total growth, if the value has changed several times and each change was a rise of more than a tenth of that
-    /// total; otherwise nil.
+    /// The total growth of a value that has risen in several steps of similar size. Nil if it has changed too rarely,
+    /// has fallen, or has had a step of at most a tenth of the total.
     var growthAtEachChange: Int? {
         let steps = zip(rows, rows.dropFirst()).map { $1.value - $0.value }
         let growth = steps.reduce(0, +)
@@ -200,7 +200,6 @@ extension Timeline<Int> {
         risingFor(gap: Swift.max(minGap, Self.maxEventsMissed / rate))
     }
 
-    /// For how long it has not fallen.
     var notFallenFor: Seconds { notFallenFor(byMoreThan: 0) }
 
     /// The time since the value last fell by more than `amount` from one sample to the next.

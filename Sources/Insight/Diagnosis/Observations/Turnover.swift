@@ -13,7 +13,7 @@ struct Turnover: Sendable {
     private static let maxStay: Seconds = 20
     private static let maxVisits = 200
 
-    /// The times of the last looks.
+    /// The times of the latest readings of the user's connections, oldest first.
     private(set) var looks: [Seconds] = []
     private(set) var visits: [Visit] = []
     /// The name that the client of a short-lived connection gave, if the broker has ever listed one.

@@ -12,7 +12,7 @@ struct NodeDown: ProblemRule {
     ]
 
     let node: NodeReport
-    /// The numbers of nodes that are known to serve clients, that are known not to, and in total.
+    /// How many nodes are known to serve clients, how many are known not to, and how many there are.
     let serving, away, nodes: Int
     /// Whether the broker is known to keep its definitions in Mnesia, which keeps working without a majority. False for
     /// RabbitMQ 4, which may or may not use Mnesia.

@@ -20,7 +20,8 @@ struct QueueDown: ProblemRule {
             guard let queue = record.info, !queue.isServing else { return nil }
             let wasReadAfterRecovery = (record.readAt ?? 0) > lastNodeReturn + facts.lag
             let isAlreadyOpen = facts.isOpen(kind, .queue(queue.id))
-            guard !downNodes.isEmpty || wasReadAfterRecovery || isAlreadyOpen else { return nil }
+            let mayBeOutdated = downNodes.isEmpty && !wasReadAfterRecovery
+            if mayBeOutdated, !isAlreadyOpen { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             // The state is plausible if at least half of the queue's nodes are known to be down.
             let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count

@@ -30,7 +30,8 @@ struct ResourceAlarm: ProblemRule {
     }
 
     var summary: String { "\(resources.listed) alarm: all publishers are blocked" }
-    /// The largest possible size if both alarms are raised, so that a second alarm counts as worse and ends a mute.
+    /// A mute ends when the size of its problem grows. So that a second alarm always ends a mute, the size is then the
+    /// largest possible.
     var size: Double { resources.count > 1 ? .greatestFiniteMagnitude : 0 }
 
     var evidence: [String] {

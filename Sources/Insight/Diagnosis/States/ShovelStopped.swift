@@ -19,7 +19,8 @@ struct ShovelStopped: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.info
-            // A shovel that cannot connect is started again and again, so all states but "running" count as one.
+            // A shovel that cannot connect keeps alternating between starting and terminating. So measure the time for
+            // which it has not been running, whatever its state.
             let stoppedFor = record.ran.duration { isRunning in !isRunning }
             guard stoppedFor >= facts.lag, shovel.state != "paused" else { return nil }
             let subject = record.forwarder.object

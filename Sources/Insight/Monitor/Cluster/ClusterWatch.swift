@@ -54,14 +54,14 @@ struct ClusterWatch: Sendable {
     private var nodeWatch: NodeWatch
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
-    /// What the broker reported about itself while its overview was stalled.
+    /// What the broker reported about its product and capabilities while its first overview was stalled.
     private var identity: EndpointCapabilities?
     /// Whether the last list of nodes showed other versions than the one before. The next plan then reconnects.
     private var hasSeenUpgrade = false
     /// Until this time the statistics may count a queue twice (see ``recountTime``).
     private var recountUntil = Duration.zero
     private var listsSuspendedAt = Duration.zero
-    /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
+    /// Until this time RabbitMQ may answer with an old list from its cache, even one cached for another client.
     private var mayRepeatListsUntil = Duration.zero
     /// The hash of the last answer for each list that the broker may repeat.
     private var fingerprints: [Query: Int] = [:]
@@ -87,15 +87,16 @@ struct ClusterWatch: Sendable {
 
     // MARK: Around each event
 
-    /// Moves the cluster log's clock to `now`, and tells the observer how often it will get a list of nodes. That
-    /// interval is 0 while the nodes are polled individually, because it does not apply then.
+    /// Moves the cluster log's clock to `now`, and tells the observer how often it will get a list of nodes.
     mutating func advance(to now: Duration, _ state: MonitorState) {
+        // The interval of the list does not apply while the nodes are polled individually.
         observer.nodeListInterval = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
         observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
     }
 
-    /// The time at which the pending request for the list of nodes, or for the capabilities while connecting, becomes
-    /// so late that a node may be silent. Nil if no such request is pending, or if single nodes may not be polled.
+    /// The time after which the request in flight is so late that a node may be silent. That request is for the list of
+    /// nodes, or for the capabilities while connecting. Nil if it is not in flight, or if single nodes may not be
+    /// polled.
     func lateTime(_ contact: Contact, _ scheduler: Scheduler) -> Duration? {
         let slot = scheduler[contact.isConnected ? .nodes : .capabilities]
         guard mayAskNodes, slot.isInFlight else { return nil }
@@ -117,16 +118,18 @@ struct ClusterWatch: Sendable {
         let isFirstAnswerLate = isLate && contact.broker == nil
         let hasFirstRequestStalled = isFirstAnswerLate || contact.hasProvisionalCapabilities
         let isStalledAtStartup = !hasOverview && hasFirstRequestStalled
-        observer.isAsked = isStalledAtStartup || asksNodes(contact)
+        let pollsEachNode = isStalledAtStartup || asksNodes(contact)
+        observer.isAsked = pollsEachNode
+        guard pollsEachNode else { return plan }
 
-        guard observer.isAsked else { return plan }
         let cluster = observer.cluster
         let queues = replicatedQueues(contact)
         // The overview will not arrive while lists hang, so carry on with what a node has reported about the broker.
         if isStalledAtStartup, cluster.hasHangingLists, !contact.hasProvisionalCapabilities, let identity {
             contact.assume(identity)
         }
-        if takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now) { plan.startsOver = true }
+        let mustStartOver = takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now)
+        if mustStartOver { plan.startsOver = true }
         guard !scheduler.isPaused else { return plan }
         let situation = NodeWatch.Situation(
             cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues,
@@ -158,8 +161,8 @@ struct ClusterWatch: Sendable {
         let areListsResumed = previousPrecautions.suspendsLists && !precautions.suspendsLists
         if areListsResumed { resumeLists(&contact, at: now) }
         if let betterEndpoint { contact.switchEndpoint(to: betterEndpoint) }
-        // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
-        // cluster.
+        // While lists hang, a request for the capabilities would hang too. Connect with the known ones instead, which
+        // are the same on all nodes of a cluster.
         if precautions.suspendsLists, !contact.isConnected, let broker = contact.broker {
             contact.connect(to: broker)
             return true
@@ -186,17 +189,19 @@ struct ClusterWatch: Sendable {
         state.watchedByUser = watchList.added
         if !state.recordsTimeline {
             state.clusterLog = observer.log
-            state.clusterLog.precision =
-                (precautions.hasLeaders ? PollingLimits.leadershipInterval : leadershipInterval).inMilliseconds
+            let leaderPollInterval = precautions.hasLeaders ? PollingLimits.leadershipInterval : leadershipInterval
+            state.clusterLog.precision = leaderPollInterval.inMilliseconds
             state.clusterLog.clients = state.probe?.counts
         } else if state.clusterLog.isPolled {
             // Discard the log that was built from polls before the broker was identified. It uses the console's clock,
             // whereas the broker's timeline uses the broker's clock.
             state.clusterLog = ClusterLog()
         }
-        // Unless the individual nodes report the leaders, the answer to the scheduler's request has set them.
+        // If the individual nodes do not report the leaders, `receive` has already stored them from the scheduler's
+        // request.
         guard precautions.hasLeaders else { return }
-        let isLate = !state.isPaused && membersReadAt.map { now - $0 > Self.membersLifetime } == true
+        let areMembersOld = if let membersReadAt { now - membersReadAt > Self.membersLifetime } else { false }
+        let isLate = !state.isPaused && areMembersOld
         state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
         state.leadershipRequestedFor = watched
     }
@@ -277,7 +282,8 @@ struct ClusterWatch: Sendable {
         case .channels(let page) where !page.items.isEmpty: fingerprint = page.hashValue
         default: return false
         }
-        return fingerprints.updateValue(fingerprint, forKey: query) == fingerprint
+        let previousFingerprint = fingerprints.updateValue(fingerprint, forKey: query)
+        return previousFingerprint == fingerprint
     }
 
     /// Records what the answer to one of the scheduler's requests says about the cluster. Any other answer only proves
@@ -328,7 +334,7 @@ struct ClusterWatch: Sendable {
             // This failure is evidence too: before RabbitMQ 4.3, the request fails when a member's node is gone.
             record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
         case .failed(let error):
-            // Even an error proves that the broker responds, if the broker has sent it.
+            // An error response also proves that the broker is reachable.
             if let error, !error.isUnanswered { observer.recordResponse() }
         }
     }
@@ -367,9 +373,8 @@ struct ClusterWatch: Sendable {
         record(list: answer, during: askedAt...now, contact, &state)
         guard !isStray else { return }
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
-        hasSeenUpgrade =
-            !previousReleases.isEmpty && !state.releases.isEmpty && previousReleases != state.releases
-            && !precautions.suspendsLists
+        let areReleasesKnown = !previousReleases.isEmpty && !state.releases.isEmpty
+        hasSeenUpgrade = areReleasesKnown && previousReleases != state.releases && !precautions.suspendsLists
         state.history.record(nodes: nodes, at: now)
     }
 
@@ -381,10 +386,9 @@ struct ClusterWatch: Sendable {
         let endpointQueues = timeline.watched
         // If the endpoint's watch list is full and lacks some requested queues, another console has filled it. Watch
         // that console's queues instead of competing for the list.
-        if let requestedQueues, endpointQueues.count >= ClusterTimeline.watchedMax,
-            !requestedQueues.allSatisfy(endpointQueues.contains),
-            watchList.adopt(queuesOf: endpointQueues)
-        {
+        let isEndpointListFull = endpointQueues.count >= ClusterTimeline.watchedMax
+        let lacksRequestedQueues = requestedQueues?.contains { !endpointQueues.contains($0) } ?? false
+        if isEndpointListFull, lacksRequestedQueues, watchList.adopt(queuesOf: endpointQueues) {
             // Discard this timeline, because merging it would drop the confirms of queues that stay on the watch list.
             // A timeline for the new watch list is requested at once.
             return applyWatchList()
@@ -411,7 +415,7 @@ struct ClusterWatch: Sendable {
     /// Notes which node has answered at an endpoint; nil for an unknown node. If several nodes turn out to share the
     /// endpoint, the evidence that was attributed to one of them is discarded.
     private mutating func identify(_ node: String?, at endpoint: Int) {
-        if let mistaken = nodeWatch.identify(node, at: endpoint) { observer.forget(mistaken) }
+        if let wronglyAssumedNode = nodeWatch.identify(node, at: endpoint) { observer.forget(wronglyAssumedNode) }
     }
 
     /// The node that has answered at an endpoint; empty if that is not known. A node never reports itself as
@@ -429,7 +433,8 @@ struct ClusterWatch: Sendable {
         guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
         let recentPart = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
         let canPollNodes = mayAskNodes && contact.broker?.product == .rabbitMQ
-        guard canPollNodes, listedNodes.count > 1 || asksNodes(contact) else {
+        let hasOtherEvidence = canPollNodes && (listedNodes.count > 1 || asksNodes(contact))
+        guard hasOtherEvidence else {
             // This list is the only evidence, so it counts however slow it was.
             return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
         }

@@ -52,10 +52,10 @@ struct NodeWatch: Sendable {
         case failed(EndpointError?)
     }
 
-    /// What the plan depends on.
+    /// The current state of the cluster and of the monitor, from which the next questions are chosen.
     struct Situation {
         var cluster: Cluster
-        /// When an answer or a state last changed.
+        /// When the state of a node, or its answer, last changed.
         var changedAt: Duration?
         /// The quorum queues whose members can be requested. `leaderless` has the IDs of those that have no leader.
         var queues: [QueueLeadership]
@@ -105,7 +105,7 @@ struct NodeWatch: Sendable {
     }
 
     private static let interval = Duration.seconds(1)
-    /// The interval while an election is awaited, and for heartbeats in the first seconds after a change.
+    /// The time between questions while a queue awaits an election, and between heartbeats just after a change.
     private static let shortInterval = Duration.milliseconds(200)
     /// How long the short interval is used after a change.
     private static let shortIntervalTime = Duration.milliseconds(1_500)
@@ -211,7 +211,8 @@ struct NodeWatch: Sendable {
         case (.heartbeat(let neighbour?), .heartbeat(let heartbeat)):
             if heartbeat == .answers { reached.insert(neighbour) }
             if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
-        // With many quorum queues, the metrics are expensive for the broker.
+        // Wait in proportion to the reply time, because with many quorum queues the metrics are expensive for the
+        // broker.
         case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * Self.metricsCostFactor
         case (_, .members): getsMembers = true
         // Back off, because each such failure writes a crash report to the broker's log.
@@ -243,9 +244,8 @@ struct NodeWatch: Sendable {
         for index in responsiveEndpoints { askWhoAnswers(at: index, situation, &plan) }
 
         let isLate = checkForLateAnswer(situation, &plan)
-        let isAlert =
-            isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
-            || !cluster.cutLinks.isEmpty
+        let hasNetworkTrouble = cluster.hasHangingLists || cluster.isDivided || !cluster.cutLinks.isEmpty
+        let isAlert = isLate || sinceChange < Self.alertTime || hasNetworkTrouble
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
         let urgency = Urgency(pace: pace, isAlert: isAlert, isElecting: isElecting)
         // While all is well only one endpoint is asked for members, so this order makes the endpoints take turns.
@@ -389,13 +389,16 @@ struct NodeWatch: Sendable {
         return ask(freeLane.question, every: .zero, &plan)
     }
 
-    /// The heartbeats to send, at most one for each node: first to each endpoint, and then to each neighbour, which is
-    /// a node that has no endpoint of its own and is reached at the address of its listener.
+    /// The heartbeats to send, at most one for each node. The endpoints come first, and then their neighbours. A
+    /// neighbour is a node without an endpoint of its own, which is reached at the address of its listener.
     private var heartbeats: [Question] {
         var coveredNodes: Set<String> = []
         var questions: [Question] = []
         for index in sites.indices {
-            if let name = node(at: index), !coveredNodes.insert(name).inserted { continue }
+            if let name = node(at: index) {
+                let isNewNode = coveredNodes.insert(name).inserted
+                guard isNewNode else { continue }
+            }
             questions.append(Question(kind: .heartbeat(neighbour: nil), endpoint: index))
         }
         for index in sites.indices {
@@ -417,10 +420,8 @@ struct NodeWatch: Sendable {
         let longestWaitingFirst = situation.queues.sorted {
             (queuesAskedAt[$0.id] ?? Self.neverAsked) < (queuesAskedAt[$1.id] ?? Self.neverAsked)
         }
-        guard let firstQueue = longestWaitingFirst.first(where: { !isElecting || situation.leaderless.contains($0.id) })
-        else {
-            return []
-        }
+        let candidates = longestWaitingFirst.filter { !isElecting || situation.leaderless.contains($0.id) }
+        guard let firstQueue = candidates.first else { return [] }
         guard let askedNode = node(at: endpoint) else { return [firstQueue] }
         return [firstQueue] + longestWaitingFirst.covering(\.members, beside: firstQueue.members + [askedNode])
     }
@@ -434,8 +435,8 @@ extension Array {
     func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
         var uncoveredNodes = Set(flatMap(members)).subtracting(covered)
         var chosenQueues: [Element] = []
-        func gain(_ queue: Element) -> Int { members(queue).count(where: uncoveredNodes.contains) }
-        while !uncoveredNodes.isEmpty, let bestQueue = self.min(by: { gain($0) > gain($1) }) {
+        func newNodeCount(_ queue: Element) -> Int { members(queue).count(where: uncoveredNodes.contains) }
+        while !uncoveredNodes.isEmpty, let bestQueue = self.max(by: { newNodeCount($0) < newNodeCount($1) }) {
             chosenQueues.append(bestQueue)
             uncoveredNodes.subtract(members(bestQueue))
         }
@@ -489,8 +490,8 @@ extension NodeWatch.Question {
 
     /// The members of the first quorum queue that can be read and has more than one.
     private static func membersOfAnyQueue(at endpoint: any NodeAsking) async throws(EndpointError) -> NodeWatch.Answer {
-        // Try one queue from each vhost, because Prometheus also names queues in vhosts that the user may not
-        // access.
+        // Try only one queue from each vhost. The names come from Prometheus, so they may include vhosts that the user
+        // may not access.
         for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(NodeWatch.maxQueuesTried) {
             do throws(EndpointError) {
                 let members = try await endpoint.members(of: queue)

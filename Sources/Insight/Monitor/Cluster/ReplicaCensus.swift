@@ -7,7 +7,6 @@ package struct ReplicaCensus: Sendable {
     /// The number of queues whose member status is requested concurrently.
     private static let concurrency = 4
 
-    /// The queues as they were listed.
     package let queues: [QueueInfo]
     /// The Raft status that the members report, for those quorum queues for which it was requested.
     let statuses: [QueueLeadership]
@@ -67,7 +66,7 @@ extension MonitorState {
         }
     }
 
-    /// The ``StillSafe`` assessment of the queues that the console has loaded.
+    /// Whether a majority of the nodes is up, and which of the loaded queues one more failure would stop.
     package var stillSafe: StillSafe {
         let census = loadedReplicas.value
         return StillSafe(

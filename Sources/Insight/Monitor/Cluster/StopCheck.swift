@@ -9,8 +9,8 @@ package struct StopCheck: Hashable, Sendable {
     package enum Answer: String, CaseIterable, Sendable {
         /// The cluster or a queue would lose its majority.
         case no
-        /// A majority would be lost now but another node is on its way back, or another node has failed too recently to
-        /// be relied on.
+        /// Stopping the node may be safe soon. Another node is still starting or catching up, or has failed too
+        /// recently to be relied on.
         case wait
         /// The evidence is incomplete, old or contradictory.
         case unknown
@@ -203,7 +203,9 @@ package struct StopCheck: Hashable, Sendable {
     /// too early to show the last change of a node.
     private static func isOutOfDate(_ census: Sample<ReplicaCensus>, readAt: Duration, _ state: MonitorState) -> Bool {
         if state.status != .live || state.isPaused || state.time - readAt > maxAge { return true }
-        if [census.outline, state.nodes.outline].contains(where: { $0.isStale || $0.error != nil }) { return true }
+        let isPollingFailing = [census.outline, state.nodes.outline].contains { $0.isStale || $0.error != nil }
+        if isPollingFailing { return true }
+        // Only the times of a polled log are on the same clock as `readAt`.
         guard state.clusterLog.isPolled, let nodeChangedAt = state.cluster.nodes.compactMap(\.since).max() else {
             return false
         }

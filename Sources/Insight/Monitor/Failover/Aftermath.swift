@@ -10,7 +10,6 @@ package struct Aftermath: Hashable, Sendable, Codable {
     /// The number of connections before the incident; nil until they have been compared with the connections after it.
     package internal(set) var comparedConnections: Int?
 
-    /// Creates an aftermath without findings.
     package init() {}
 
     /// The findings as one text or, without findings, a sentence that all clients are back; nil if nothing was
@@ -55,8 +54,8 @@ struct AftermathWatch: Sendable {
     private static let grace: Seconds = 15
     /// After this time, a missing client is no longer attributed to the incident.
     private static let lifetime: Seconds = 900
-    /// How far a node must exceed its fair share of quorum queue leaders before rebalancing is advised. It must lead at
-    /// least `queues` more than that share, and more than `factor` times that share.
+    /// Rebalancing is advised if a node leads at least `queues` more quorum queues than its fair share, and also more
+    /// than `factor` times that share.
     private static let excess = (queues: 2, factor: 1.25)
     /// The clocks of the log and of the monitor drift apart, so the time of one incident may vary by this much.
     private static let clockTolerance: Seconds = 1
@@ -65,7 +64,7 @@ struct AftermathWatch: Sendable {
     private var connections = Trail<[String: Int]>()
     /// The time of the newest incident, from the earliest time at which it may have begun to when it was detected.
     private var incident: ClosedRange<Seconds>?
-    /// The consumers and publishing from before the incident that have not been seen since.
+    /// The consumers and the publishing that were seen before the incident, and have not returned yet.
     private var awaitedUse = Use()
     /// The clients that have not fully reconnected, each with its number of connections before the incident.
     private var awaitedClients: [String: Int] = [:]
@@ -120,7 +119,8 @@ struct AftermathWatch: Sendable {
             incident = nil
             return Aftermath()
         }
-        let isNewIncident = abs(times.seen - (incident?.upperBound ?? -.infinity)) > Self.clockTolerance
+        let knownIncidentTime = incident?.upperBound ?? -.infinity
+        let isNewIncident = abs(times.seen - knownIncidentTime) > Self.clockTolerance
         if isNewIncident { begin(min(times.earliest, times.seen)...times.seen) }
         return summary(in: log.cluster)
     }
@@ -231,9 +231,8 @@ struct AftermathWatch: Sendable {
     /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
         let applicationConnections = connections.filter { connection in
-            let isConsole =
-                connection.client.product == "Warren" && connection.client.given?.hasPrefix("warren") != false
-            return !isConsole
+            let hasApplicationName = connection.client.given?.hasPrefix("warren") == false
+            return connection.client.product != "Warren" || hasApplicationName
         }
         let names = applicationConnections.map {
             $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")"

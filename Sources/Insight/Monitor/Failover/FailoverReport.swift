@@ -3,7 +3,6 @@ package import WarrenManagementModel
 
 /// The newest incident as data for other programs: each watched queue with its outage, and what is still safe.
 package struct FailoverReport: Hashable, Sendable, Codable {
-    /// A watched queue.
     package struct Queue: Hashable, Sendable, Codable {
         package var vhost: String
         package var name: String
@@ -14,8 +13,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         /// The shortest time that the queue can have been without a leader, in milliseconds. Nil if the queue did not
         /// lose its leader, or if its confirms are measured, because they give a more exact outage.
         package var leaderlessLeast: Double?
-        /// The longest time that the queue can have been without a leader, milliseconds. Nil also while the queue has
-        /// no leader.
+        /// The longest time that the queue can have been without a leader, in milliseconds. Nil if ``leaderlessLeast``
+        /// is nil, and while the queue still has no leader.
         package var leaderlessMost: Double?
         /// How long the queue confirmed nothing, milliseconds; nil if no outage is known.
         package var outageMilliseconds: Double?
@@ -39,7 +38,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     package var precisionMilliseconds: Double
     /// The watched queues.
     package var queues: [Queue]
-    /// The ``StillSafe`` assessment as a sentence.
+    /// A sentence that says whether a majority of the nodes is up, and which queues one more failure would stop.
     package var stillSafe: String
 
     enum CodingKeys: String, CodingKey {

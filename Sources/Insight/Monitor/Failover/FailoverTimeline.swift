@@ -11,7 +11,6 @@ package import WarrenManagementModel
 package struct FailoverTimeline: Hashable, Sendable {
     /// A watched queue.
     package struct QueueLine: Hashable, Sendable {
-        /// The queue's vhost and name.
         package var id: QueueID
         /// "classic", "quorum" or "mirrored".
         package var type: QueueType
@@ -46,7 +45,6 @@ package struct FailoverTimeline: Hashable, Sendable {
 
     /// A duration of which only the bounds are known, milliseconds.
     package struct Span: Hashable, Sendable {
-        /// The lower bound.
         package var least: Double
         /// The upper bound; nil unless both ends were seen.
         package var most: Double?
@@ -60,13 +58,12 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var subject: String
         /// What happened to the subject.
         package var text: String
-        /// The event itself.
         package var event: ClusterTimeline.Event
     }
 
     /// The duration that is assumed for an incident without an outage, to size the window.
     fileprivate static let leastSpan: Milliseconds = 300
-    /// The maximum time by which a period without a leader is extended at each end when it is drawn, to cover the time
+    /// A period without a leader is drawn up to this much longer at each end, because its real start and end may lie
     /// between two polls.
     fileprivate static let pollSlack: Milliseconds = 3_000
 
@@ -147,7 +144,8 @@ package struct FailoverTimeline: Hashable, Sendable {
             return recoveredAt - incident.at
         }
         let longestOutage = recoveryTimes.max()
-        let initialRange = incident.begin...incident.at + max(0, longestOutage ?? leastSpan)
+        let recoveredAt = incident.at + max(0, longestOutage ?? leastSpan)
+        let initialRange = incident.begin...recoveredAt
         let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
         return FailoverWindow(
             around: shownRange.lowerBound, outage: shownRange.upperBound - shownRange.lowerBound, count: width,
@@ -275,7 +273,7 @@ private struct LeaderlessHistory {
         self.periods = periods
         self.recording = recording
         unobservedPeriods = recording.unobserved
-        let hasOpenPeriod = !periods.isEmpty && periods.last?.end == nil
+        let hasOpenPeriod = if let lastPeriod = periods.last { lastPeriod.end == nil } else { false }
         isLossUndated = queue.leader == nil && !queue.isLeaderUnknown(at: recording.now) && !hasOpenPeriod
     }
 
@@ -288,10 +286,11 @@ private struct LeaderlessHistory {
         let to = from + window.cell
         let overlappingPeriod = periods.last { $0.begin.earliest < to && ($0.end?.at ?? recording.now) > from }
         guard let period = overlappingPeriod else { return wasReportedLeaderless(at: time) }
-        // The ends of a polled period are imprecise. A cell that overlaps only such an end counts as unknown.
-        let slack = FailoverTimeline.pollSlack
-        let overlapsCertainPart = period.from - slack < to && from < max(period.from, period.until) + slack
-        return overlapsCertainPart ? true : nil
+        // Polls may leave a long uncertain time at each end of the period. A cell in that time counts as unknown,
+        // unless it is close to the part that was observed.
+        let drawnStart = period.from - FailoverTimeline.pollSlack
+        let drawnEnd = max(period.from, period.until) + FailoverTimeline.pollSlack
+        return drawnStart < to && from < drawnEnd ? true : nil
     }
 
     /// Whether the polled answers show the queue without a leader at a time that no event covers; nil if they are
@@ -299,11 +298,12 @@ private struct LeaderlessHistory {
     private func wasReportedLeaderless(at time: Double) -> Bool? {
         let knownSince = recording.knownSince(queue) ?? -.infinity
         guard time >= knownSince else { return nil }
+        // If the last answer named a leader, or there was none, only a loss that no event dates can apply.
         guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
             return isLossUndated
         }
         if isLossUndated { return true }
-        // The last answer showed no leader. Polls cannot tell when that ended, so only a recorded log can decide.
+        // The last answer showed no leader, and polls cannot tell whether one had been elected by `time`.
         if recording.isPolled { return nil }
         // An event dates the new leader more precisely than the next answer does.
         let hasNewLeader = periods.compactMap(\.end).contains { lastReport.from < $0.at && $0.at <= time }

@@ -16,10 +16,10 @@ package struct FailoverWindow: Hashable, Sendable {
     private static let leastRecovery = 250.0
     /// The fraction of a long outage's duration that is also shown before it, and again after it.
     private static let leadShare = 0.2
-    /// The minimum width of a cell, as a fraction of the time between two polls. Cells may be finer than the polls
-    /// because nodes are polled that much more often after a change.
+    /// The minimum width of a cell, as a fraction of the usual time between two polls. It is less than 1 because the
+    /// nodes are polled five times as often just after a change.
     private static let finestShare = 0.2
-    /// The cap on the precision that is used to compute the minimum width of a cell.
+    /// A longer time between two polls does not increase the minimum width of a cell any further.
     private static let maxPrecision: Milliseconds = 1_000
     /// The minimum length of a live window, as a multiple of the log's precision, which is the time between two polls.
     private static let minLivePolls = 30.0
@@ -28,7 +28,6 @@ package struct FailoverWindow: Hashable, Sendable {
     package var start: Double
     /// Width of a cell, milliseconds.
     package var cell: Double
-    /// The number of cells in the window.
     package var count: Int
     /// The time labelled 0: the incident, or now.
     package var origin: Double

@@ -17,7 +17,6 @@ package struct FaultImpact: Hashable, Sendable {
     /// Whether the fault leaves no node that reaches a majority of all nodes.
     package var stopsCluster = false
 
-    /// Whether the fault has no effect.
     package var isHarmless: Bool {
         losesLeader.isEmpty && losesMajority.isEmpty && unavailable.isEmpty && !stopsCluster
     }

@@ -3,7 +3,6 @@ package import WarrenManagementModel
 
 /// The state of one node over time: whether it was up, and whether it led the queue that the timeline shows.
 package struct NodeLane: Hashable, Sendable {
-    /// The state of a node at one time.
     package enum Phase: Hashable, Sendable {
         /// The node led the queue.
         case leader
@@ -78,7 +77,9 @@ struct LaneHistory {
         let lastPhase = phases.last?.phase ?? .other
         let isUnawareOfCut = lastPhase == .cutOff && currentPhase == .other
         if lastPhase != currentPhase, !isUnawareOfCut {
-            phases.append((phases.isEmpty ? -.infinity : log.now, currentPhase))
+            // If nothing else is known, the node is taken to have been in this phase all along.
+            let since: Double = phases.isEmpty ? -.infinity : log.now
+            phases.append((from: since, phase: currentPhase))
         }
         return phases
     }
@@ -119,7 +120,8 @@ struct LaneHistory {
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
         // A polled log shows nothing before its first poll, so the earlier leader is inferred only for a recorded log.
-        guard let firstChange = changes.first, recording.knownSince() == nil else { return changes }
+        let isRecordedByBroker = recording.knownSince() == nil
+        guard let firstChange = changes.first, isRecordedByBroker else { return changes }
         return leadership(before: firstChange, queue, recording) + changes
     }
 
@@ -127,9 +129,8 @@ struct LaneHistory {
     private static func leadership(
         before firstChange: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> [(from: Double, leader: String?)] {
-        guard firstChange.leader != nil else {
-            return [(-.infinity, leader(before: firstChange, queue, recording))]
-        }
+        let isLossOfLeader = firstChange.leader == nil
+        if isLossOfLeader { return [(-.infinity, leader(before: firstChange, queue, recording))] }
         // Assume that the first known leader has always led, unless an election or a failed member suggests otherwise.
         // Failures count too, because the broker records no elections of a queue before that queue is watched.
         let isElected = recording.events.contains {

@@ -12,7 +12,7 @@ final class TimelineReader: Sendable {
     /// Reads the new part of the timeline. If the endpoint does not watch `queues`, this updates its watch list and
     /// reads again, because an answer without these queues would drop their confirms from the cluster log.
     ///
-    /// `sinceKept` is the time since the last timeline that the monitor stored was requested. If it is nil, the whole
+    /// `sinceKept` is how long ago the monitor requested the timeline that it stored last. If it is nil, the whole
     /// timeline is read.
     func read(
         _ source: any Inspecting, watching queues: [QueueID]?, since sinceKept: Duration?
@@ -64,7 +64,7 @@ final class TimelineReader: Sendable {
 }
 
 extension ClusterTimeline {
-    /// The queues that the endpoint watches, also for other consoles.
+    /// The queues that the endpoint watches, including those that other consoles have asked for.
     var watched: [QueueID] { queues.map { QueueID(vhost: $0.vhost, name: $0.name) } }
 
     /// Keeps only the `wanted` queues, in that order, and removes the events of the other queues.

@@ -6,15 +6,14 @@ package import WarrenManagementModel
 /// first, then the user's choice. If the user chose none, the replicated queues with the most traffic follow, and some
 /// classic ones. A queue that the user added always stays on the list.
 struct WatchList: Hashable, Sendable {
-    /// The number of queue lists with traffic for which the automatic choice is made from scratch. One list is not
-    /// enough, because the queues' rates do not all appear at once.
+    /// The automatic choice is made from scratch for this many queue lists that show traffic, and is kept stable after
+    /// that. One list is not enough, because the queues' rates do not all appear at once.
     static let settling = 5
     /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
     /// would be empty.
     static let silence: Milliseconds = 5_000
-    /// Controls how the watched queues are spread over the nodes. For the places that replicated queues leave free, a
-    /// queue on a node without a watched queue is preferred if its publish rate is at least a tenth of the busiest
-    /// unreplicated queue's.
+    /// Spreads the watched queues over the nodes. A queue on a node that has no watched queue yet is preferred, unless
+    /// the busiest unreplicated queue has more than this many times its publish rate.
     private static let spreadFactor = 10.0
     /// Once more than this many leaders and rates are remembered, only those of listed or watched queues are kept. The
     /// limit is needed because a console that lists only some queues cannot tell which ones were deleted.
@@ -47,7 +46,6 @@ struct WatchList: Hashable, Sendable {
 
     init(places: Int = ClusterTimeline.watchedMax) { self.places = places }
 
-    /// How many leaders and rates are remembered.
     var rememberedCount: Int { leaders.count + rates.count }
 
     /// The watched queues, the most important first.
@@ -67,7 +65,8 @@ struct WatchList: Hashable, Sendable {
     mutating func choose(_ queues: [QueueID]?) {
         let previousQueues = Set(self.queues)
         let newChoice = Set(queues ?? [])
-        added = added.union(newChoice.subtracting(previousQueues)).intersection(newChoice)
+        let newlyAdded = newChoice.subtracting(previousQueues)
+        added = added.union(newlyAdded).intersection(newChoice)
         removed = queues == nil ? [] : removed.union(previousQueues).subtracting(newChoice)
         chosen = queues
     }

@@ -31,8 +31,8 @@ package struct BacklogTrend: Sendable {
         let boundaries = (0...3).map { depths[$0 * (depths.count - 1) / 3] }
         self.rate = rate
         ready = newest.ready
-        // The product is positive if the third moves in the same direction as the whole period.
         isSteady = zip(boundaries, boundaries.dropFirst()).allSatisfy { newer, older in
+            // The product is positive if this third moves in the same direction as the whole period.
             newer.rate(since: older) * rate > 0
         }
         guard isSteady else { return }

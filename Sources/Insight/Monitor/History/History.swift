@@ -107,7 +107,6 @@ package struct History: Sendable {
         if let (page, time) = state.queues.news(since: earlier?.queues) { _ = record(page.items, at: time) }
     }
 
-    /// How many queues are remembered.
     package var queueCount: Int { queues.count }
 
     /// Adds a sample of the overview, and returns the overview with any missing rates computed from its counters.
@@ -151,9 +150,10 @@ package struct History: Sendable {
         return sample
     }
 
-    /// Records a sample, unless the queue is new and there is no room for it. Returns the queue's statistics if rates
-    /// had to be filled in, and otherwise nil, so that the caller does not copy a long list needlessly. With
-    /// `mayReplaceLast`, the sample replaces a point from the same refresh.
+    /// Records a sample, unless the queue is new and there is no room for it. With `mayReplaceLast`, the sample
+    /// replaces a point from the same refresh.
+    ///
+    /// - Returns: The queue's statistics with their missing rates filled in; nil if none were missing.
     private mutating func record(_ sample: QueueInfo, at time: Duration, mayReplaceLast: Bool) -> MessageStats? {
         guard !isFull || queues[sample.id] != nil else { return nil }
         queueUpdates += 1
@@ -204,7 +204,7 @@ private struct QueueHistory: Sendable {
         add(point, of: sample, at: time, mayReplaceLast: true)
     }
 
-    /// Adds the broker's counts of ready messages from the last minute, as far as they precede the oldest point.
+    /// Adds the broker's own counts of ready messages from the last minute, but only those older than every point here.
     ///
     /// - Parameter pastReady: Samples that are ``KeptCounters/step`` seconds apart, newest first.
     mutating func record(pastReady: [Int], at now: Duration) {

@@ -2,7 +2,7 @@ import WarrenManagementModel
 
 /// The broker's totals and rates at one moment. `nil` means not provided.
 package struct OverviewPoint: Hashable, Sendable {
-    /// The monitor's time.
+    /// When the sample was taken, on the monitor's clock.
     package var time: Duration
     /// The number of ready messages.
     package var ready: Double?
@@ -38,7 +38,7 @@ package struct OverviewPoint: Hashable, Sendable {
 
 /// A queue's depth and rates at one moment. `nil` means not provided.
 package struct QueuePoint: Hashable, Sendable {
-    /// The monitor's time.
+    /// When the sample was taken, on the monitor's clock.
     package var time: Duration
     /// The number of ready messages.
     @Figure package var ready: Double?
@@ -82,7 +82,6 @@ extension Ring<QueuePoint> {
         return lazy.map { $0.lastAckTime ?? $0.time }.min()
     }
 
-    /// Appends a point, and stores the time of the last ack in it.
     mutating func record(_ point: QueuePoint) {
         var point = point
         point.lastAckTime = lastAckTime

@@ -13,7 +13,7 @@ package enum TrackedObject: Hashable, Sendable {
 
 /// The rates and the level of an object at one moment. `nil` means not provided.
 package struct ObjectPoint: Hashable, Sendable {
-    /// The monitor's time.
+    /// When the sample was taken, on the monitor's clock.
     package var time: Duration
     /// What came in per second: messages published to an exchange or on a channel, bytes received on a connection.
     package var incoming: Double?
@@ -34,9 +34,10 @@ extension TrackedObject {
         // RabbitMQ leaves out the rate of an event that never happened. So if it reports either figure, a missing rate
         // is 0 rather than unknown.
         let isUsed = exchange.publishIn != nil || exchange.publishOut != nil
+        let rateIfMissing: Double? = isUsed ? 0 : nil
         return ObjectPoint(
-            time: time, incoming: exchange.publishIn?.rate ?? (isUsed ? 0 : nil),
-            outgoing: exchange.publishOut?.rate ?? (isUsed ? 0 : nil))
+            time: time, incoming: exchange.publishIn?.rate ?? rateIfMissing,
+            outgoing: exchange.publishOut?.rate ?? rateIfMissing)
     }
 
     static func point(_ connection: ConnectionInfo, at time: Duration) -> ObjectPoint {

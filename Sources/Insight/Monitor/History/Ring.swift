@@ -6,7 +6,6 @@
 
     /// How many elements the ring holds at most.
     package let capacity: Int
-    /// The number of elements that the ring currently holds.
     @usableFromInline package private(set) var count = 0
     @usableFromInline var blocks: [[Element]] = []
     /// How many elements at the beginning of the first block were dropped.
@@ -37,9 +36,7 @@
 }
 
 extension Ring: RandomAccessCollection {
-    /// The index of the oldest element, which is always 0.
     @inlinable package var startIndex: Int { 0 }
-    /// One past the newest.
     @inlinable package var endIndex: Int { count }
     /// The element at `position`, where 0 is the oldest.
     @inlinable package subscript(position: Int) -> Element {

@@ -10,7 +10,6 @@ package struct BrokerSummary: Sendable {
     /// Nil if this user may not see the nodes.
     package var nodes: [NodeInfo]?
 
-    /// A summary from its parts.
     package init(endpoint: String, capabilities: EndpointCapabilities, overview: Overview, nodes: [NodeInfo]?) {
         self.endpoint = endpoint
         self.capabilities = capabilities
@@ -33,7 +32,6 @@ package struct BrokerSummaryReader: Sendable {
     private var replyTime = Duration.zero
     private let origin = ContinuousClock.now
 
-    /// A reader that has asked nothing yet.
     package init() {}
 
     /// Tries the endpoints in turn, starting with the one that answered last, and returns the first summary.

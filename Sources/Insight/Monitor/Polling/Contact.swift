@@ -57,7 +57,8 @@ struct Contact: Sendable {
     func isLost(by error: EndpointError, of query: Query, _ precautions: Precautions) -> Bool {
         switch (query, error) {
         case (.capabilities, _), (_, .unauthorized): true
-        // While all nodes are down, the cluster in this process still reports its faults and its timeline.
+        // Keep the embedded cluster even while all its nodes are down, because it still reports its faults and its
+        // timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
         // Timeouts are expected while the cluster waits for a silent node.
         case (_, .timedOut) where precautions.suspendsLists: false

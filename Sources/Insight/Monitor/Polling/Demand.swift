@@ -52,12 +52,13 @@ struct Demand: Equatable, Sendable {
     /// Returns the queries that must be polled for what the console currently shows.
     func needs(_ broker: Circumstances) -> [Need] {
         var needs = resourceNeeds(broker)
-        // Shared wiring is built from the diagnosis's lists. Its query reads only the bindings, so add the consumers.
+        // If the wiring is built from the diagnosis's lists, the query for it reads only the bindings. Request the
+        // consumers too.
         if broker.shared.contains(.wiring), visible.contains(.wiring) {
             needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
         }
         if broker.counting != .off { needs += rowNeeds(broker) }
-        // Fill an open chart once with the broker's own samples, but not while they may count a queue twice.
+        // Fill an open chart once with the broker's past samples, except while its statistics may count a queue twice.
         if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
             needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
         }
@@ -151,8 +152,9 @@ struct Demand: Equatable, Sendable {
         return broker.longLists.contains(resource) && !broker.capabilities.isEmbedded
     }
 
-    /// How often to poll a resource that is on the screen. Small answers follow the broker's statistics. Lists are
-    /// polled more slowly, and so are the overview, the nodes and the selected queue unless their own view is open.
+    /// How often to poll a resource that is on the screen. Small answers are polled as often as the broker updates its
+    /// statistics, and lists more slowly. The overview, the nodes and the selected queue get the faster pace only while
+    /// their own view is open.
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
         let statisticsPace = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
         let paceOfLists = Pace(interval: listPace(broker).interval)
@@ -210,7 +212,8 @@ struct Demand: Equatable, Sendable {
 /// What the monitor has learned about a broker that affects how it is polled.
 struct Circumstances: Equatable, Sendable {
     /// Where the counts of all queues come from, if the page of queues is made from them.
-    enum Counting { case off, untried, prometheus, management }
+    /// Where the message counts of all queues come from. It is `off` unless the page of queues is built from such
+    /// counts, and `untried` until the first counts arrive.
 
     @Indirect var capabilities: EndpointCapabilities
     /// The lists that do not fit one page.

@@ -105,7 +105,8 @@ struct MonitorCore: Sendable {
         return (deadlines + reviewTimes).min()
     }
 
-    /// The part of the state whose changes must be shown at once.
+    /// The part of the state whose changes must be shown at once: the nodes, the newest event and the connection
+    /// status.
     private var headline: ([ClusterNode], ClusterTimeline.Event?, MonitorStatus?) {
         (store.state.cluster.nodes, store.state.clusterLog.events.last, contact.status)
     }
@@ -127,7 +128,8 @@ struct MonitorCore: Sendable {
         case .finished(let id, let result, let replyTimes): finish(id, result, replyTimes: replyTimes, at: now)
         case .heard(let question, let answer):
             cluster.receiveNodeAnswer(question, answer, &store.state, at: now)
-            // Publish for such an answer only if no lists are arriving, or if the timeline shows it.
+            // Publish a node's answer by itself only if the timeline is shown, or if lists are suspended and so trigger
+            // no publication.
             if cluster.precautions.suspendsLists || demand.visible.contains(.timeline) {
                 publisher.noteAnswerOfNode(at: now)
             }
@@ -164,7 +166,7 @@ struct MonitorCore: Sendable {
 
     /// Makes the queries due at once, as the user has asked.
     private mutating func refresh(at now: Duration) {
-        // Also try again to get the queue counts, if the endpoint could not provide them earlier.
+        // If the endpoint could not count its queues earlier, allow another attempt now.
         store.queueList.refusedUntil = .zero
         scheduler.refresh(at: now) { need, interval in
             guard let pace = need.pace, let interval else {
@@ -172,8 +174,9 @@ struct MonitorCore: Sendable {
                 // details of the open object.
                 return need.query == .capabilities || need.resource == .detail
             }
-            // Do not refresh a background list whose interval has been stretched because the list is costly.
-            return need.priority < .background || interval <= pace.interval
+            // Skip a background list whose interval has been stretched because the list is costly.
+            let isCostlyBackgroundList = need.priority >= .background && interval > pace.interval
+            return !isCostlyBackgroundList
         }
     }
 
@@ -230,7 +233,8 @@ struct MonitorCore: Sendable {
         if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
             scheduler.refresh(at: now) { need, _ in need.query == .overview }
         }
-        // Do not back off from the node list, because it is how the monitor learns that a silent node is back.
+        // Cancel the back-off for the node list, because that list is how the monitor learns that a silent node is
+        // back.
         if query == .nodes, error.isUnanswered { scheduler.postpone(.nodes, until: now) }
         store.receive(error, to: query, demand, at: now)
         survey?.receive(error, to: query, at: now)
@@ -256,7 +260,8 @@ struct MonitorCore: Sendable {
         guard !demand.isResting else { return [] }
         guard contact.isConnected else { return scheduler.dispatch(at: now) { $0 == .capabilities } }
         let suspendsLists = cluster.precautions.suspendsLists
-        return scheduler.dispatch(at: now, beside: cluster.openQuestions(to: contact.endpoint)) { query in
+        let openQuestions = cluster.openQuestions(to: contact.endpoint)
+        return scheduler.dispatch(at: now, beside: openQuestions) { query in
             !suspendsLists || query == .nodes
         }
     }
@@ -268,9 +273,9 @@ struct MonitorCore: Sendable {
         var needs = listNeeds
         if !contact.isConnected { needs.append(Need(query: .capabilities, priority: .nodes, pace: nil)) }
         if !demand.isPaused {
-            needs +=
-                survey?.objectNeeds(roundTrip: scheduler.link.roundTrip, queueCount: store.length(of: .queues), at: now)
-                ?? []
+            let objectNeeds = survey?.objectNeeds(
+                roundTrip: scheduler.link.roundTrip, queueCount: store.length(of: .queues), at: now)
+            needs += objectNeeds ?? []
         }
         scheduler.setNeeds(needs, remembering: store.sources.values, at: now)
     }

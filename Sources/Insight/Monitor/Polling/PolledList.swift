@@ -79,7 +79,7 @@ struct ListValue: Sendable {
 }
 
 extension MonitorState {
-    /// The last answer for a list that a panel declares.
+    /// The last answer for a ``PolledList``.
     package subscript<Value>(list: PolledList<Value>) -> Sample<Value> {
         get { self[list: list.key].map { $0.value as? Value } }
         set { self[list: list.key] = newValue.map { ListValue(value: $0, rowCount: 0) } }

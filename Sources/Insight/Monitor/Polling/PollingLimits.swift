@@ -4,16 +4,14 @@
 /// (https://www.rabbitmq.com/docs/management, "Statistics interval"); a list of 10,000 queues takes RabbitMQ up to a
 /// second, so lists are asked for more rarely the longer they take.
 package enum PollingLimits {
-    /// The default refresh interval.
     package static let defaultInterval: Duration = .seconds(1)
-    /// The shortest refresh interval.
     package static let minInterval: Duration = .milliseconds(500)
     /// The shortest interval for lists of a remote broker.
     package static let minRemoteListInterval: Duration = .seconds(5)
     /// The longest interval; slow replies do not extend an interval further.
     package static let maxInterval: Duration = .seconds(60)
-    /// A remote list's interval is at least this many times the time that the broker needs to produce it. A list that
-    /// takes 2 s is read at most every 20 s. See ``Pace/costFactor``.
+    /// A remote list is polled at an interval of at least this many times the time that the broker needs for it. For
+    /// example, a list that takes 2 s is read at most every 20 s. See ``Pace/costFactor``.
     static let listCostFactor = 10
     /// Replaces ``listCostFactor`` for the counts of all queues, and for a list that does not fit on one page.
     static let longListCostFactor = 40

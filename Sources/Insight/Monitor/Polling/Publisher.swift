@@ -4,7 +4,7 @@ struct Publisher: Sendable {
     /// Answers for the screen that arrive within this time after a command are published at once, because the user is
     /// waiting for them.
     private static let commandTime: Duration = .seconds(1)
-    /// The range of times for which publishing an answer may be delayed, so that other answers can be published with
+    /// The shortest and the longest time for which an answer is held back, so that other answers can be published with
     /// it. A query's first answer gets the shortest delay, and any answer to a background query gets the longest.
     private static let gatheringTimes = Duration.milliseconds(250)...Duration.seconds(1)
     /// An answer that updates data already on the screen may wait for this fraction of its polling interval, clamped to

@@ -7,7 +7,8 @@ indirect enum Query: Hashable, Sendable {
     case capabilities
     case overview, nodes, vhosts, faults
     case queues(QueuePageRequest)
-    /// The counts of all queues, from which the store makes the page. A vhost of nil stands for all, here and below.
+    /// The message counts of all queues, from which a page of queues is built. In every case, a nil vhost means all
+    /// vhosts.
     case counts(vhost: String?)
     case queue(QueueID)
     /// The first page of a list.
@@ -23,7 +24,7 @@ indirect enum Query: Hashable, Sendable {
     case timeline(watching: [QueueID]?)
     case leadership([QueueID])
 
-    /// A whole list of all vhosts, for the diagnosis.
+    /// A complete list that spans all vhosts, for the diagnosis.
     case survey(Source)
     /// The nodes that have an alarm. Used if the user may not list the nodes.
     case alarms
@@ -123,7 +124,7 @@ extension Query {
         case .object(let request): return .readings([try await request.read(at: endpoint)])
         case .histories(let ids):
             let histories = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
-            // Leave out exclusive queues, so that they are read individually. Only that answer names a queue's owner.
+            // Leave out exclusive queues, so that they are then read individually. A batch does not name their owners.
             return .readings(histories.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
         }
     }

@@ -22,7 +22,6 @@ package enum Resource: Hashable, Sendable {
     /// A ``PolledList`` that a panel has declared. Create this case with ``list(_:)``.
     case declared(ListKey)
 
-    /// A list that a panel declares.
     package static func list<Value>(_ list: PolledList<Value>) -> Resource { .declared(list.key) }
 
     /// Whether the resource belongs to the chosen vhost, so that its data is dropped when the user leaves that vhost.
@@ -38,8 +37,8 @@ package enum Resource: Hashable, Sendable {
         switch self {
         case .faults: broker.injectsFaults
         case .timeline: broker.recordsTimeline
-        // A broker's own timeline already names the leaders. Such a broker is asked only if it can also list the
-        // members of a queue.
+        // A broker's own timeline already names the leaders, so ask such a broker only if it also reports the status of
+        // a queue's members.
         case .leadership: broker.changesReplicas || !broker.recordsTimeline
         case .declared(let key): key.isSupported(broker)
         default: true

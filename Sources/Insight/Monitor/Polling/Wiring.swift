@@ -3,8 +3,8 @@ package import WarrenManagementModel
 /// What connects exchanges, queues and clients: the bindings and the consumers. Brokers send both lists without paging,
 /// so a large broker is asked for only a part of them.
 package struct Wiring: Equatable, Sendable, Codable {
-    /// The maximum number of queues at which all bindings are read. A larger broker is asked only for the bindings of
-    /// its `maxExchanges` busiest exchanges.
+    /// All bindings are read only if the broker has at most this many queues. A larger broker is asked only for the
+    /// bindings of its `maxExchanges` busiest exchanges.
     package static let maxQueues = EndpointCapabilities.largestPage
     static let maxExchanges = 6
     /// The maximum number of consumers that are listed. A longer list would be too costly for the broker, and is not

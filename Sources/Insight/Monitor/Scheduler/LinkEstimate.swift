@@ -9,8 +9,7 @@ struct LinkEstimate: Sendable {
     private static let slowdown = 1.7
     /// The number of replies to overlapping requests that are collected before the concurrency is adjusted.
     private static let repliesPerDecision = 6
-    /// The maximum number of slow replies, out of `repliesPerDecision`, at which the concurrency is still raised. It is
-    /// lowered if at least half of the replies are slow.
+    /// The concurrency is raised only if at most this many out of `repliesPerDecision` replies are slow.
     private static let toleratedSlowReplies = 1
     /// The number of recent replies whose minimum is taken as the round trip. Older replies are forgotten, so that a
     /// change of the network route is noticed.

@@ -1,7 +1,7 @@
 /// A query that a panel or the diagnosis wants answered, how often, and how urgently.
 struct Need: Hashable, Sendable {
     enum Priority: Comparable, Sendable {
-        /// The state of the nodes. Such a request never waits for one of another priority.
+        /// A request for the state of the nodes. It never waits for a request of another priority.
         case nodes
         /// What is on the screen. One such request can always be sent.
         case screen
@@ -32,8 +32,8 @@ struct Need: Hashable, Sendable {
 /// How often a query is repeated.
 struct Pace: Hashable, Sendable {
     var interval: Duration
-    /// The interval is at least this many times what an answer costs the broker. Network latency does not count as
-    /// cost.
+    /// The query is repeated no sooner than this many times the time that the broker works on an answer. Network
+    /// latency does not count as work.
     var costFactor = PollingLimits.costFactor
     /// The longest interval that ``costFactor`` can produce for an expensive query.
     var maxInterval = PollingLimits.maxInterval

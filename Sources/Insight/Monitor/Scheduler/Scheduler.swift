@@ -153,7 +153,8 @@ struct Scheduler: Sendable {
         // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         // One request for the nodes and one for the screen may always be in flight, whatever the limits.
-        if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
+        let isUrgent = need.priority <= .screen
+        if isUrgent, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
         // `others` counts the requests that were sent outside the scheduler. They may be stuck on a silent node, so
         // they are ignored once this query has been overdue for `hangingTime`.
         let overdueFor = now - (self[need.query].dueAt ?? now)
@@ -279,7 +280,7 @@ struct Scheduler: Sendable {
         if let pace, let interval = slot.interval {
             let retryDelay = PollingLimits.listRetry * slot.failures
             let wait = slot.error?.isTemporary == true ? min(interval, retryDelay) : interval
-            // Count from the start of the beat, so that queries that were sent together stay together.
+            // Round the send time down to the pace's beat, so that queries that were sent together stay together.
             return sentAt.rounded(.down, to: pace.beat) + wait
         }
         guard slot.error != nil else { return nil }

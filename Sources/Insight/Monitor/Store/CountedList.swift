@@ -65,8 +65,8 @@ struct CountedList: Sendable {
         let pageExists = request.page - 1 <= lastPageIndex
         let pageNumber = pageExists ? request.page : 1
         let pageRange = Page<Int>.range(of: pageNumber, pageSize: request.pageSize, among: count)
-        // Gives the same order as `QueueSortKey` at a tenth of the cost: the entries are already sorted by id, so a
-        // stable sort need not compare ids to break ties.
+        // Sorts `indices` as far as the end of the page. It gives the same order as `QueueSortKey` at a tenth of the
+        // cost, because the entries are already sorted by id and so ties need no comparison of ids.
         @inline(__always) func sort(by value: (_ index: Int) -> (some Comparable)?) {
             let isDescending = request.descending
             indices = indices.least(pageRange.upperBound, key: value) {
@@ -108,7 +108,7 @@ struct CountedList: Sendable {
             details[entry.id].map { merged($0, with: entry) } ?? QueueInfo(entry)
         }
         // Correct the totals, because a row that was read individually may have newer counts than its entry.
-        for (row, entry) in zip(rows, page.items) { counted.count(row, insteadOf: entry) }
+        for (row, entry) in zip(rows, page.items) { counted.adjustTotals(replacing: entry, with: row) }
         // The newer counts may also have changed the order of the rows.
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
@@ -117,7 +117,7 @@ struct CountedList: Sendable {
         // A queue that is not on the page is certain to be part of the totals only if there is no filter.
         if counted.filter.isEmpty {
             for row in counted.offPage {
-                if let entry = counted.entry(of: row.id) { counted.count(row, insteadOf: entry) }
+                if let entry = counted.entry(of: row.id) { counted.adjustTotals(replacing: entry, with: row) }
             }
         }
         return (page.replacingItems(by: rows), counted)

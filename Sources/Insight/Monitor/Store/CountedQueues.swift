@@ -5,7 +5,7 @@ package import WarrenManagementModel
 /// Every row of such a page has its message counts, as of the time of ``MonitorState/queues``. Its other figures, such
 /// as state and rates, appear once that queue has been read individually.
 package struct CountedQueues: Sendable {
-    /// The maximum number of queues that ``fullest`` selects by ready messages, and again by unacknowledged messages.
+    /// How many queues ``fullest`` takes from each of its two rankings.
     private static let fullestCount = 10
 
     /// The counts of all queues, sorted by their ids. The entries are removed from past states to save memory.
@@ -53,9 +53,8 @@ package struct CountedQueues: Sendable {
         return nil
     }
 
-    /// Updates the totals by replacing the counts of `entry` with the newer counts of `row`, which is the same queue as
-    /// read individually.
-    mutating func count(_ row: QueueInfo, insteadOf entry: QueueCounts.Entry) {
+    /// Replaces the counts of `entry` in the totals with those of `row`, a newer reading of the same queue.
+    mutating func adjustTotals(replacing entry: QueueCounts.Entry, with row: QueueInfo) {
         ready &+= (row.messagesReady ?? 0) &- (entry.ready ?? 0)
         unacknowledged &+= (row.messagesUnacknowledged ?? 0) &- (entry.unacknowledged ?? 0)
     }

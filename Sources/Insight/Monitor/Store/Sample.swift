@@ -13,7 +13,6 @@ package struct Sample<Value: Sendable>: Sendable {
     /// How often the resource is polled at present.
     package var interval: Duration = PollingLimits.defaultInterval
 
-    /// Creates a sample, by default without an answer.
     package init(
         value: Value? = nil, sampledAt: Duration? = nil, isStale: Bool = false, error: EndpointError? = nil
     ) {
@@ -41,12 +40,15 @@ package struct Sample<Value: Sendable>: Sendable {
         set { self = newValue.map { value } }
     }
 
-    /// Returns the answer and its time, unless `earlier` already had that answer or there is none. With nil for
-    /// `earlier`, any answer is returned.
+    /// Returns the answer and its time if it is newer than the one in `earlier`, and otherwise nil. If `earlier` is
+    /// nil, any answer counts as new.
     package func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
         guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
         return (value, sampledAt)
     }
+
+    /// The answer together with its time; nil before the first answer.
+    var timedValue: (value: Value, time: Duration)? { news(since: nil) }
 
     /// How old the answer is at a time of the monitor's clock; `nil` before the first.
     package func age(at now: Duration) -> Duration? {

@@ -19,7 +19,7 @@ struct QueueList: Sendable {
     var rows = RowsRead()
     /// The queues that were read in full and have not been passed to ``ClusterWatch`` yet.
     var pageForClusterWatch: Page<QueueInfo>?
-    /// Why no page can be made of the shared list, such as an invalid expression.
+    /// Why the page could not be built from the stored list of all queues, such as an invalid filter expression.
     var filterError: EndpointError?
     /// When each queue was purged, and its count of ready messages then.
     var purges: [QueueID: (at: Duration, ready: Int)] = [:]
@@ -46,11 +46,12 @@ extension Store {
     /// needs a figure that the counts lack.
     func counting(for demand: Demand) -> Circumstances.Counting {
         guard hasManyQueues else { return .off }
-        // The placeholder has exactly those fields that the counts provide.
-        let placeholder = QueueInfo.counted(hasType: queueList.hasTypes)
-        let canSort =
-            demand.page.sort.map { $0.number(of: placeholder) != nil || $0.text(of: placeholder) != nil } ?? true
-        guard canSort, demand.focus.filter?.canJudge(placeholder) != false else { return .off }
+        // Try the sort order and the filter on a dummy queue that has only the fields that the counts provide.
+        let dummyQueue = QueueInfo.counted(hasType: queueList.hasTypes)
+        if let sort = demand.page.sort, sort.number(of: dummyQueue) == nil, sort.text(of: dummyQueue) == nil {
+            return .off
+        }
+        if let filter = demand.focus.filter, !filter.canJudge(dummyQueue) { return .off }
         return switch queueList.counted.counted?.counts.source {
         case .prometheus?: .prometheus
         case .management?: .management
@@ -69,6 +70,7 @@ extension Store {
             queueList.counted.arrange(demand.page, demand.focus.filter)
             showCounted(demand)
         } else if state.counted == nil {
+            // The current page came from the broker itself.
             sortLoadedQueues(for: demand.page)
         }
     }
@@ -102,7 +104,7 @@ extension Store {
     /// Builds the requested page from the stored list of all queues, if there is one, and shows it. As in RabbitMQ, a
     /// page past the end becomes the first page.
     mutating func showPageOfAllQueues(_ request: QueuePageRequest) {
-        guard let (queues, time) = whole.queues.news(since: nil) else { return }
+        guard let (queues, time) = whole.queues.timedValue else { return }
         do throws(EndpointError) {
             var validRequest = request
             if request.page > 1, try request.page(of: queues).items.isEmpty { validRequest.page = 1 }
@@ -117,7 +119,7 @@ extension Store {
         state.queues.store(page, at: time)
         state.listedQueues = request
         state.depthsReadAt = nil
-        // Only a page that the broker has made tells how many queues it finds in the chosen vhost.
+        // Remember the number of queues in the chosen vhost only if the broker itself has built this page.
         queueList.size.listed = shared.contains(.queues) ? nil : page.totalCount
         queueList.filterError = nil
         forgetCounts()
@@ -175,6 +177,7 @@ extension Store {
         var queue = answer
         // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
         let home = queue.node.flatMap { state.cluster[$0] }
+        // A node in a minority still serves its classic queues.
         let isHomeDown = home?.isAway == true && home?.state != .minority
         if isHomeDown, !queue.isReplicated { queue.state = "down" }
         queueList.rows.queues.append(queue)
@@ -202,13 +205,13 @@ extension Store {
     }
 
     private mutating func updatePendingPurges(at now: Duration) {
-        let lag = (state.capabilities?.statisticsInterval ?? .zero) * Self.purgeIntervals
+        let maxPendingTime = (state.capabilities?.statisticsInterval ?? .zero) * Self.purgeIntervals
         let listedAt = state.queues.sampledAt ?? now
         // A purge stays pending until the count drops. It also times out, because publishers may have refilled the
         // queue.
         queueList.purges = queueList.purges.filter { id, purge in
             let showsOldCount = (loadedQueue(id)?.messagesReady ?? 0) >= purge.ready
-            return showsOldCount && listedAt <= purge.at + lag
+            return showsOldCount && listedAt <= purge.at + maxPendingTime
         }
         state.pendingPurges = Set(queueList.purges.keys)
     }

@@ -184,13 +184,13 @@ struct Store: Sendable {
         showChosenVhost(of: resource, demand)
     }
 
-    /// Whether the panels get their data from the shared list of all vhosts, rather than directly from this page.
+    /// Whether the panels take this resource from the stored list that spans all vhosts, rather than from `page`.
     private func comesFromSharedList<Item>(_ resource: Resource, _ page: Page<Item>) -> Bool {
         shared.contains(resource) && page.isComplete
     }
 
-    /// Copies the chosen vhost's items from a list of all vhosts into the state. Does nothing unless that list is
-    /// shared with the diagnosis and a panel has requested it.
+    /// Copies the chosen vhost's items into the state, from the stored list that spans all vhosts. Does nothing unless
+    /// that list is shared with the diagnosis and a panel has requested it.
     private mutating func showChosenVhost(of resource: Resource, _ demand: Demand) {
         guard shared.contains(resource), sources[resource] != nil else { return }
         let vhost = demand.page.vhost
@@ -201,15 +201,15 @@ struct Store: Sendable {
         switch resource {
         case .queues: showPageOfAllQueues(demand.page)
         case .exchanges:
-            if let (list, time) = inVhost(whole.exchanges, \.vhost).news(since: nil) {
+            if let (list, time) = inVhost(whole.exchanges, \.vhost).timedValue {
                 show(Page(whole: list), at: time)
             }
         case .connections:
-            if let (list, time) = inVhost(whole.connections, \.vhost).news(since: nil) {
+            if let (list, time) = inVhost(whole.connections, \.vhost).timedValue {
                 show(Page(whole: list), at: time)
             }
         case .channels:
-            if let (list, time) = inVhost(whole.channels, \.vhost).news(since: nil) {
+            if let (list, time) = inVhost(whole.channels, \.vhost).timedValue {
                 show(Page(whole: list), at: time)
             }
         case .wiring:

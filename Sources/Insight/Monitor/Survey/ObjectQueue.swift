@@ -94,7 +94,8 @@ struct ObjectQueue: Sendable {
     /// Removes the next query to send from the waiting requests. It is a batch if the most urgent request is for a
     /// queue and enough other queues are waiting too, and otherwise a single request.
     private mutating func takeNext(minBatchSize: Int?) -> Query? {
-        if let minBatchSize, waiting.first.flatMap(batchableQueue) != nil {
+        let isQueueNext = waiting.first.flatMap(batchableQueue) != nil
+        if let minBatchSize, isQueueNext {
             let ids = Array(waiting.compactMap(batchableQueue).prefix(Self.maxBatchSize))
             if ids.count >= minBatchSize {
                 let batchedRequests = Set(ids.map(DetailRequest.queue))

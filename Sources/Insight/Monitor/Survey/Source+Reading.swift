@@ -13,8 +13,10 @@ extension Source {
         case .vhosts: return .vhosts(try await endpoint.vhosts())
         case .queues:
             let census = try await (endpoint as? any QueueCounting)?.census(vhost: nil)
-            // `CountedQueues` sorts the entries by id.
-            if let census { return .counts(CountedQueues(census).counts.entries) }
+            if let census {
+                let entriesSortedByID = CountedQueues(census).counts.entries
+                return .counts(entriesSortedByID)
+            }
             return .counts(try await endpoint.queueCounts())
         case .settings: return .settings(try await endpoint.queueOutlines())
         case .policies: return .policies(try await endpoint.allPolicies(vhost: nil))
@@ -71,7 +73,8 @@ extension Source {
         do throws(EndpointError) {
             return try await read(plugin)
         } catch .refused(let resource, let reason) {
-            // Listing runtime parameters requires the `policymaker` tag.
+            // The plugin's API is missing. That is an error only if runtime parameters show that the plugin is in use,
+            // and listing those requires the `policymaker` tag.
             guard broker.user?.has(.policymaker) != false else { return nil }
             let parameters = try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil) ?? []
             guard parameters.contains(where: { $0.component == component }) else { return nil }

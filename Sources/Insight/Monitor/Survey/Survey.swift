@@ -12,7 +12,6 @@ package struct DiagnosisOptions: Sendable {
     /// Called with every step of the diagnosis, so that the steps can be recorded.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
-    /// Creates options that are not hurried and have no observer.
     package init(patience: Seconds = Diagnosis.defaultPatience) { self.patience = patience }
 }
 
@@ -21,12 +20,11 @@ package struct DiagnosisOptions: Sendable {
 struct Survey: Sendable {
     /// Trends need a few readings soon after the start, so lists are read more often for this long.
     private static let earlyTime = Duration.seconds(20)
-    /// The interval that separates two kinds of list. A list that is polled more often than this holds figures that
-    /// keep changing, such as message counts. Any other list holds settings, which may be read much less often.
+    /// A list whose default interval is at least this long holds settings, which may be read rarely if they are costly.
+    /// A list with a shorter interval holds figures that keep changing, such as message counts.
     private static let settingsInterval = Duration.seconds(30)
-    /// For each kind of list, the minimum ratio of its polling interval to the time that the broker needs to produce
-    /// it. See ``Pace/costFactor``. `inDoubt` is for ``listsInDoubt``, and `urgent` is for the queues and for a hurried
-    /// check.
+    /// The ``Pace/costFactor`` for each kind of list. `inDoubt` is for a list that a rule must see again before it can
+    /// decide, and `urgent` is for the queues and for a hurried check.
     private static let costFactors = (
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
@@ -56,7 +54,7 @@ struct Survey: Sendable {
     /// Whether there are readings that should not wait for the next regular evaluation.
     private(set) var needsEvaluation = false
 
-    // What the diagnosis was last told.
+    // The values that were last passed to the diagnosis, so that only changes are passed on.
     private var traits: BrokerTraits?
     private var contactFailure: String?
     private var nodes: [NodeReport]?
@@ -207,7 +205,8 @@ struct Survey: Sendable {
         record(.unanswered(request), at: now)
     }
 
-    /// Passes a reading to the diagnosis, its observer and the aftermath, and notes whether it calls for an evaluation.
+    /// Passes a reading to the diagnosis, the options' observer and the ``AftermathWatch``, and notes whether the
+    /// reading calls for an evaluation.
     private mutating func record(_ reading: Reading, at now: Duration) {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
@@ -248,9 +247,11 @@ struct Survey: Sendable {
     private mutating func recordListChanges(_ state: MonitorState, _ scheduler: Scheduler, at now: Duration) {
         // Nothing is polled during a pause, so no list may become overdue then.
         let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
-        if overdueSources != exchange(&overdue, with: overdueSources) { record(.overdue(overdueSources), at: now) }
+        let previouslyOverdue = exchange(&overdue, with: overdueSources)
+        if overdueSources != previouslyOverdue { record(.overdue(overdueSources), at: now) }
         let shownBacklogs = state.backlogs
-        if shownBacklogs != exchange(&backlogs, with: shownBacklogs) { record(.backlogs(shownBacklogs), at: now) }
+        let previousBacklogs = exchange(&backlogs, with: shownBacklogs)
+        if shownBacklogs != previousBacklogs { record(.backlogs(shownBacklogs), at: now) }
     }
 
     /// Whether the diagnosis has waited too long for a list: its last request failed temporarily, its first request
@@ -271,14 +272,17 @@ struct Survey: Sendable {
     /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
     mutating func recordBroker(_ broker: EndpointCapabilities, at now: Duration) {
         let newTraits = BrokerTraits(broker)
-        if newTraits != exchange(&traits, with: newTraits) { record(.broker(newTraits), at: now) }
+        guard newTraits != traits else { return }
+        traits = newTraits
+        record(.broker(newTraits), at: now)
     }
 
     /// Passes the state of the connection and of the nodes to the diagnosis, if they have changed.
     private mutating func recordClusterChanges(_ state: MonitorState, at now: Duration) {
         // While a new attempt to connect is under way, the last failure still stands.
         let failure = state.status == .connecting ? contactFailure : state.status.error?.message
-        if failure != exchange(&contactFailure, with: failure) { record(.contact(failure: failure), at: now) }
+        let previousFailure = exchange(&contactFailure, with: failure)
+        if failure != previousFailure { record(.contact(failure: failure), at: now) }
         let reports = state.nodeReports
         // Report an error of the node list only if the broker itself has answered with it.
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }

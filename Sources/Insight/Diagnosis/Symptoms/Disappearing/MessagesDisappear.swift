@@ -28,10 +28,11 @@ struct MessagesDisappear: ProblemRule {
         if unread == nil, rejected == nil { return nil }
     }
 
-    var size: Double { (unread?.perSecond ?? 0) + (rejected?.perSecond ?? 0) }
+    var size: Double { totalPerSecond }
+    private var totalPerSecond: Double { (unread?.perSecond ?? 0) + (rejected?.perSecond ?? 0) }
 
     var summary: String {
-        "\(size.messagesPerSecond) leave it without being \(rejected == nil ? "delivered" : "acknowledged")"
+        "\(totalPerSecond.messagesPerSecond) leave it without being \(rejected == nil ? "delivered" : "acknowledged")"
     }
 
     var evidence: [String] {
@@ -57,7 +58,8 @@ struct UnreadMessages: Sendable {
     /// Whether the queue's settings and its backlog show that the messages expire.
     let isExpiry: Bool
 
-    /// Nil unless the counters prove such a loss in a work queue, or in a delay queue whose dead letters are lost.
+    /// Nil unless the counters prove that messages leave the queue undelivered. Only work queues are checked, and delay
+    /// queues whose dead letters are lost.
     init?(_ queue: QueueFacts) {
         let isLosingDelayQueue = queue.role == .delay && queue.deadLetterFate.isLost
         guard queue.reachedLimit == nil, queue.role == .work || isLosingDelayQueue else { return nil }
@@ -93,9 +95,10 @@ struct RejectedMessages: Sendable {
     /// If the queue has no dead-letter exchange, rejecting less than this share of the messages counts as discarding
     /// them on purpose.
     private static let deliberateShare = 0.05
-    /// If this many rejected messages have not reached a dead-letter queue, they have no route.
+    /// Once this many messages were rejected and none has reached a dead-letter queue, they are taken to have no route.
     private static let minUnrouted = 10
-    /// Rejected messages and their copies are counted at different moments, so the counts may differ by this share.
+    /// A task framework publishes a copy of each message that it rejects. The rejections and the copies are counted at
+    /// different moments, so this share of the copies may seem to be missing.
     private static let copyTolerance = 0.1
 
     let perSecond: Double

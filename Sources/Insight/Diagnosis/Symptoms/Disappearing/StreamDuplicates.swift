@@ -55,7 +55,8 @@ struct StreamDuplicates: ProblemRule {
 
     /// For how long a stream has had the same number of messages.
     private static func timeWithoutGrowth(of stream: QueueRecord, _ facts: Facts) -> Seconds {
-        // A screened stream is rarely read individually, so the list of counts is used instead of its history.
+        // On a broker with very many queues, a stream is rarely read individually, so its history has gaps. The list of
+        // counts (the screening) is used there instead.
         guard let screening = stream.screening else { return stream.history.map(\.total).unchangedFor }
         let listedAt = facts.observed.readAt[.queues] ?? 0
         return listedAt - screening.changedAt

@@ -16,9 +16,9 @@ struct Unroutable: ProblemRule {
     private static let toleratedMessages = 4
     /// The minimum share of a vhost's unintended unroutable messages that an exchange must account for to be blamed.
     private static let blamedShare = 1.0 / 3
-    /// How large a loss must be to be reported when other messages are dropped on purpose, as a multiple of that
-    /// intended drop rate. `ofVhost` applies to the vhost's total, and `ofExchange` to a single exchange. The margin is
-    /// needed because rates are sampled at different moments and never add up exactly.
+    /// If some exchanges drop messages on purpose, a loss is reported only if it exceeds this multiple of their drop
+    /// rate, because rates are sampled at different moments and never add up exactly. `ofVhost` applies to the vhost's
+    /// total, and `ofExchange` to a single exchange.
     private static let intendedMargin = (ofVhost: 2.0, ofExchange: 0.1)
 
     /// The exchange types that are used for publish/subscribe, where a message without a subscriber can be normal.
@@ -142,7 +142,7 @@ struct Unroutable: ProblemRule {
             suspect.exchange.info.id == worstSuspect?.exchange.info.id
                 || losesSteadily(suspect, facts)
         }
-        guard leakingSuspects.count <= 1 else {
+        if leakingSuspects.count > 1 {
             // A channel's counters do not say which exchange it publishes to, so no clients can be named.
             return leakingSuspects.map {
                 detection(of: loss, at: $0.exchange.info, perSecond: $0.unroutedRate, namesClients: false, facts)
@@ -196,7 +196,8 @@ struct Unroutable: ProblemRule {
         let optionalExchanges = exchanges.filter { isOptional($0.info, facts) }
         let intendedDrops = optionalExchanges.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
         guard intendedDrops > 0, let listedAt = optionalExchanges.map(\.history.end).min() else { return false }
-        // Use the vhost's total from just before the exchanges were read, which their totals must already include.
+        // Use the vhost's total from just before the exchanges were read, so that it includes no drop that the
+        // exchanges have yet to count.
         let droppedBefore = dropped.value(ago: dropped.end - listedAt + facts.lag) ?? 0
         return droppedBefore <= intendedDrops + toleratedMessages
     }
@@ -260,6 +261,7 @@ struct Unroutable: ProblemRule {
 }
 
 extension Observations.Tracked<ExchangeInfo> {
-    /// Rises with each message that the exchange passes on to no queue, unless copies for several queues hide that.
+    /// Rises with each message that the exchange routes to no queue. It falls when a message is routed to several
+    /// queues, which can hide a loss.
     fileprivate var unrouted: Timeline<Int> { history.map { $0.published - $0.accepted } }
 }

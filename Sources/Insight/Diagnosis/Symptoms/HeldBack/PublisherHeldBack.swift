@@ -13,8 +13,8 @@ struct PublisherHeldBack: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
-            // The span of the timeline is how long flow control has lasted, because the timeline is removed after two
-            // readings in a row without flow control.
+            // `states` begins when flow control does, and is removed after two readings in a row without it. So its
+            // span is how long flow control has lasted.
             guard states.span >= facts.lag, let channel = facts.observed.channels[name],
                 let client = facts.client(of: channel.info)
             else { return nil }

@@ -20,7 +20,7 @@ struct Approach: Sendable {
     let room: Int
     /// The rise per second; nil unless the level is rising.
     let perSecond: Double?
-    /// By how much it has risen since its lowest known value.
+    /// How far the level is above its lowest known value.
     let grown: Int
     let lasted: Seconds
     /// The period that shows the rise.
@@ -46,15 +46,15 @@ struct Approach: Sendable {
         lasted = max(closeFor, trend?.period ?? 0)
     }
 
-    /// The shortest period whose rise will soon use up the `room` below the limit, with that rise per second; nil if
-    /// there is none. `earlierPeriod` is the period that showed the trend at the previous evaluation.
+    /// Finds the shortest period over which the level rose fast enough to use up `room` soon, and returns it with the
+    /// rise per second; nil if there is none. `earlierPeriod` is the period that the previous evaluation found.
     private static func trend(of levels: Timeline<Int>, room: Int, earlierPeriod: Seconds?) -> (
         rate: Double, period: Seconds
     )? {
         for period in periods {
             let continuesEarlierTrend = period == earlierPeriod && levels.change(over: period / 3) > 0
-            let rate = Self.rate(of: levels, over: period) ?? (continuesEarlierTrend ? levels.rate(over: period) : 0)
-            guard rate > 0 else { continue }
+            let continuedRate = continuesEarlierTrend ? levels.rate(over: period) : nil
+            guard let rate = Self.rate(of: levels, over: period) ?? continuedRate, rate > 0 else { continue }
             let secondsToLimit = Double(room) / rate
             if secondsToLimit <= maxExtrapolation * period { return (rate, period) }
         }

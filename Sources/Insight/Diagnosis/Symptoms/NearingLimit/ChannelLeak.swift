@@ -30,8 +30,10 @@ struct ChannelLeak: ProblemRule {
             guard !usesItsChannels(connection, facts) else { return nil }
             // A `channel_max` of 0 means that there is no limit.
             let limit = connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
+            let users = client.user.map { [BrokerObject(.user, $0)] } ?? []
+            let usersAtTheirLimit = users.filter { facts.isOpen(.limitReached, $0) }
             return Self(client: client, channels: count, perSecond: rate, limit: limit).detection(
-                .warning, client.object, with: client.user.map { facts.limitedUser($0) } ?? [],
+                .warning, client.object, with: usersAtTheirLimit,
                 lasted: counts.notFallenFor, chart: (.channels, counts))
         }
     }
@@ -102,16 +104,11 @@ extension Facts {
             let steadyGrowth = counts.growth(over: window) ?? (window < patience ? counts.growthAtEachChange : nil)
             let isStillRising = counts.unchangedFor < window / 3
             guard let growth = steadyGrowth, growth >= Self.minLeaked, isStillRising else { continue }
-            // At this rate, reaching the current count takes `count * window / growth` seconds.
+            // Growing from zero to the current count at this rate took `count * window / growth` seconds. Check whether
+            // that is at least the trend period.
             let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * periods.trend
             if window >= periods.trend || hasGrownForLong { return counts.rate(over: window) }
         }
         return nil
-    }
-
-    /// Returns the user, to be listed among a problem's related objects, if it has reached a limit; otherwise an empty
-    /// array.
-    func limitedUser(_ name: String) -> [BrokerObject] {
-        [BrokerObject(.user, name)].filter { isOpen(.limitReached, $0) }
     }
 }

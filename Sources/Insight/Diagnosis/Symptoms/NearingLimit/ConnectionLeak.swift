@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// One user opens more and more connections from one host, and leaves them idle. The times at which they were opened
-/// show this in the first reading.
+/// One user opens more and more connections from one host, and leaves them idle. A single reading is enough to detect
+/// this, because the broker reports when each connection was opened.
 struct ConnectionLeak: ProblemRule {
     static let kind = Problem.Kind.connectionLeak
     static let layer = Layer.symptom(.nearingLimit)

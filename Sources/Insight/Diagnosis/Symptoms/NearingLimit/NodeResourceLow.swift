@@ -6,8 +6,8 @@ struct MemoryLow: ProblemRule {
     static let kind = Problem.Kind.memoryLow
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
-    /// This problem's summary already names an open transaction that uses the memory, so the transaction needs no line
-    /// of its own.
+    /// If an open transaction uses the memory, this problem's summary names it. The transaction is then listed under
+    /// this problem instead of on a line of its own.
     static let explains: Set<Problem.Kind> = [.openTransaction]
 
     /// Above this share of the limit, one garbage collection can set off the alarm.
@@ -103,7 +103,8 @@ struct DiskLow: ProblemRule {
     var clients: [Client] { use.clients }
 
     var summary: String {
-        let position = approach.room > 0 ? "\(Figures.bytes(approach.room)) above" : "below"
+        let isAboveLimit = approach.room > 0
+        let position = isAboveLimit ? "\(Figures.bytes(approach.room)) above" : "below"
         return "free disk space is \(position) its limit\(approach.forecast): \(use.clause)"
     }
 

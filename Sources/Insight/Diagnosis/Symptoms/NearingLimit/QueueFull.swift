@@ -7,7 +7,7 @@ struct QueueFull: ProblemRule {
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
 
-    /// The time for which the queue has been full is measured from when it reached this share of its current length.
+    /// A queue counts as having been full for as long as it has held at least this share of its current messages.
     private static let sameLengthShare = 0.9
 
     let limit: QueueLimit
@@ -47,18 +47,23 @@ struct QueueFull: ProblemRule {
         let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first { window in
             window <= queue.countersCompleteFor && unread.change(over: window) > queue.unreadSlack(over: window)
         }
-        // An overflow cannot remove more messages than were published, whereas a purge can.
+        // Rule out a purge: it can remove more messages than were published in the window, whereas an overflow cannot.
         var burstRate: Double?
         if let burstWindow, queue.published.change(over: burstWindow) >= unread.change(over: burstWindow) {
             burstRate = unread.rate(over: burstWindow)
         }
-        // The queue's own counters do not include the dead letters that arrive, so add up what its sources lose. If its
-        // length stays the same meanwhile, that many must be overflowing.
-        let deadLetterRate =
-            queue.role == .deadLetters
-            ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
-        let overflowsWithDeadLetters = deadLetterRate > 0 && queue.ready.change(over: facts.periods.recent) == 0
-        return queue.unreadRate ?? burstRate ?? (overflowsWithDeadLetters ? deadLetterRate : nil)
+        let deadLetterRate = deadLetterOverflowRate(of: queue, facts)
+        return queue.unreadRate ?? burstRate ?? deadLetterRate
+    }
+
+    /// The messages per second that overflow a full dead-letter queue; nil for any other queue, or if none overflow.
+    private static func deadLetterOverflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
+        guard queue.role == .deadLetters else { return nil }
+        // Arriving dead letters are not counted as publishes, so add up what the source queues lose instead.
+        let arrivalRate = queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +)
+        // If they arrive and the queue gets no longer, just as many must be overflowing.
+        guard arrivalRate > 0, queue.ready.change(over: facts.periods.recent) == 0 else { return nil }
+        return arrivalRate
     }
 
     /// Whether the queue has a length limit of 1 and replaces its message. Such a queue is meant to hold only the
@@ -72,21 +77,23 @@ struct QueueFull: ProblemRule {
         // intended.
         let onlyForwards = limit == .messages(0) && !fate.isLost
         if keepsLatest || onlyForwards { return .info }
-        guard perSecond != nil else {
-            // No counter shows an overflow. That is reassuring only if the counters include all clients, and they omit
-            // MQTT and AMQP 1.0 clients.
-            let hasUncountedClients = queue.facts.observed.connections.values.contains { connection in
-                guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
-                return connection.info.isMQTT || connection.info.hasSessions
-            }
-            let mayHaveUncountedPublishers = hasUncountedClients && queue.role == .work && queue.latest.published == 0
-            return mayHaveUncountedPublishers || !queue.isCounted ? .warning : .info
-        }
+        guard perSecond != nil else { return Self.mayOverflowUncounted(queue) ? .warning : .info }
         guard refuses else { return fate.isLost ? .critical : .warning }
         // Only a publisher with confirms learns of the refusal.
         let publishers = queue.facts.channels(in: queue.id.vhost).filter { ($0.history.last?.published ?? 0) > 0 }
         let goesUnnoticed = !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
         return queue.role == .deadLetters || goesUnnoticed ? .critical : .warning
+    }
+
+    /// Whether a full queue may be overflowing although no counter shows it. The broker's counters omit MQTT and AMQP
+    /// 1.0 clients.
+    private static func mayOverflowUncounted(_ queue: QueueFacts) -> Bool {
+        let hasUncountedClients = queue.facts.observed.connections.values.contains { connection in
+            guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
+            return connection.info.isMQTT || connection.info.hasSessions
+        }
+        let mayHaveUncountedPublishers = hasUncountedClients && queue.role == .work && queue.latest.published == 0
+        return mayHaveUncountedPublishers || !queue.isCounted
     }
 
     var size: Double { perSecond ?? 0 }

@@ -36,8 +36,8 @@ struct QueueLeak: ProblemRule {
         let rate = facts.leakRate(of: counts)
         let isRandom = family.hasRandomNames
         // Rule out most groups from their consumer counts alone, before examining each queue.
-        let mayBeAbandoned =
-            isRandom && family.members.count { (facts.observed.queues.consumerCount(of: $0) ?? 0) == 0 } >= minAbandoned
+        func hasNoConsumer(_ id: QueueID) -> Bool { (facts.observed.queues.consumerCount(of: id) ?? 0) == 0 }
+        let mayBeAbandoned = isRandom && family.members.count(where: hasNoConsumer) >= minAbandoned
         let isGrowing = rate != nil || facts.isOpen(kind, subject)
         guard isGrowing || mayBeAbandoned else { return nil }
 
@@ -56,7 +56,8 @@ struct QueueLeak: ProblemRule {
         let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
         // Queues that the broker is about to delete by itself are no leak, however quickly they are declared.
         let expiringCount = members.count { !$0.hasConsumers && $0.rules.expires != nil }
-        guard expiringCount * 2 <= count || abandonedCount >= minAbandoned else { return nil }
+        let isMostlyExpiring = expiringCount * 2 > count
+        if isMostlyExpiring, abandonedCount < minAbandoned { return nil }
         let isUnused = isMostlyAbandoned || hasFewOwners
         let isPilingUp = isGrowing && isUnused
         let hasPiledUp = isRandom && abandonedCount >= minAbandoned
@@ -89,8 +90,8 @@ struct QueueLeak: ProblemRule {
         return nil
     }
 
-    /// The large groups of similarly named queues that have only grown so far. After a single reading, any group with
-    /// random names is suspected of growing.
+    /// The groups of similarly named queues that need more readings before this rule can decide: large ones that have
+    /// just grown and have never shrunk. A group that was read only once is included if its names are random.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.queues.families.compactMap { familyID, family in
             let counts = family.sizes

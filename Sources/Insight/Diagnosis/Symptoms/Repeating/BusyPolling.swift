@@ -18,8 +18,8 @@ struct BusyPolling: ProblemRule {
         let pollingChannels = facts.observed.channels.values.filter { ($0.history.last?.emptyPolls ?? 0) > 0 }
         return pollingChannels.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
-            let busyPolling = facts.steadyRate(of: polls) { window in Int(minPollsPerSecond * window) }
-            guard let rate = busyPolling?.rate, let client = facts.client(of: channel.info) else { return nil }
+            let steadyPolling = facts.steadyRate(of: polls, slack: { window in Int(minPollsPerSecond * window) })
+            guard let rate = steadyPolling?.rate, let client = facts.client(of: channel.info) else { return nil }
             return Self(client: client, perSecond: rate).detection(
                 .warning, client.object, lasted: polls.risingFor(gap: facts.periods.recent))
         }

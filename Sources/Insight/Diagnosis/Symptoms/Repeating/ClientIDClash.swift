@@ -14,7 +14,7 @@ struct ClientIDClash: ProblemRule {
     private static let minConnections = 4
     /// The time within which ``minConnections`` connections must have been opened.
     private static let period: Seconds = 180
-    /// At least this many connections must have been opened within half a minute of the previous connection.
+    /// A clash also requires this many connections that each followed the previous one within half a minute.
     private static let minQuickConnections = 2
 
     let clientIDs: [String]
@@ -41,7 +41,7 @@ struct ClientIDClash: ProblemRule {
         let isReported = reportedObjects.contains(Client(info).object)
         let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
         guard sinceLastConnection < (isReported ? facts.periods.trend : facts.patience) else { return false }
-        // The readings miss many connections, but some of those that they catch follow each other closely.
+        // Polling misses many of a clashing device's connections, so only some of the gaps seen here need to be short.
         let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
         let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
         let keepsReconnecting = times.count >= minConnections && quickReconnections >= minQuickConnections

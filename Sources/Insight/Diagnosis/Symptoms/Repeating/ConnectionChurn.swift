@@ -11,9 +11,9 @@ struct ConnectionChurn: ProblemRule {
     private static let minAnonymousRate = 2.0
     /// ``minAnonymousRate`` is divided by this while the problem is open, so that the problem does not flap.
     private static let hysteresis = 2.0
-    /// The minimum number and share of recent readings that must contain a short-lived connection. `toBegin` applies to
-    /// a new problem, and `toLast` to one that is already open. A job that connects only now and then is absent from
-    /// most readings.
+    /// How many of the recent readings, as a number and as a share, must contain a user's short-lived connection.
+    /// `toBegin` applies to a new problem, and `toLast` to one that is already open. This rules out a job that connects
+    /// only now and then.
     private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
     /// The publish rates of a vhost and of its channels can differ by this many messages per second through sampling
     /// alone.
@@ -36,11 +36,10 @@ struct ConnectionChurn: ProblemRule {
         let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
         let userDetections = detectionsByUser(brokerRate: rate, facts)
         let minRate = facts.isOpen(kind) ? minAnonymousRate / hysteresis : minAnonymousRate
-        // A high broker-wide rate needs a detection of its own only if no reported user could account for it by opening
-        // a connection for each message.
+        // A reported user who may be opening a connection for each message could explain the whole broker's rate.
         let mayUserBePublishing = userDetections.contains { ($0.cause as? Self)?.publishesPerSecond != 0 }
-        guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent), !mayUserBePublishing
-        else {
+        if mayUserBePublishing { return userDetections }
+        guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent) else {
             return userDetections
         }
         let suspects = vhostsWithUnlistedPublishers(connectionRate: rate, facts)
@@ -74,8 +73,8 @@ struct ConnectionChurn: ProblemRule {
         }
     }
 
-    /// The users whose short-lived connections were caught in enough of the recent readings ("looks"). A visit is a
-    /// connection that was seen to open and to close again soon afterwards.
+    /// One detection for each user whose short-lived connections appear in enough recent readings of the connection
+    /// list. Below, a look is one such reading, and a visit is a connection that opened and soon closed again.
     private static func detectionsByUser(brokerRate: Double?, _ facts: Facts) -> [Detection] {
         facts.observed.turnover.compactMap { user, turnover in
             let subject = BrokerObject(.user, user.wrappedValue)
@@ -105,8 +104,9 @@ struct ConnectionChurn: ProblemRule {
         else {
             return nil
         }
-        // A small difference may be sampling error. It counts as 0, unless the listed channels could mask a real one.
-        if unlistedRate > listedRate / 2 + publishNoise { return unlistedRate }
+        let exceedsSamplingError = unlistedRate > listedRate / 2 + publishNoise
+        if exceedsSamplingError { return unlistedRate }
+        // A small difference counts as 0, unless the listed channels are busy enough to hide real publishes.
         return listedRate < maskingRate ? 0 : nil
     }
 

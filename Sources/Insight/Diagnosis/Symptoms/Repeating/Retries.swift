@@ -27,9 +27,8 @@ struct Retries: Sendable {
     private static let maxTrafficRise = 4.0 / 3
     /// An open problem stays open while the number of waiting messages is at least this share of its earlier peak.
     private static let lastingShare = 0.8
-    /// The minimum rise in the number of waiting messages that counts as growth. `ofLevel` applies to the rise over the
-    /// whole period, and `ofPeaks` to the rise in the maximum from one third of the period to the next. Large counts
-    /// vary more, so their thresholds grow with the square root of the count.
+    /// The minimum rise in the number of waiting messages that counts as growth. `ofLevel` is for the rise over the
+    /// whole observed period. `ofPeaks` is for the rise of the highest count from one third of that period to the next.
     private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
     /// The minimum peak in the number of waiting messages at which peaks are compared. Smaller peaks are too irregular.
     private static let minPeak = 50
@@ -78,10 +77,11 @@ struct Retries: Sendable {
         let facts = queue.facts
         let delayQueues = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
         return delayQueues.compactMap { retry -> Loop? in
-            // A consumer may reject into a delay queue, or publish there itself and acknowledge the original. In the
-            // second case only the name identifies a retry queue, and those acks do not count as finished messages.
+            // A consumer either rejects a failed message into the delay queue, or publishes a copy there and
+            // acknowledges the original. The second case can be recognised only by the delay queue's name.
             let isRejected = queue.deadLetterTargets.contains { $0.id == retry.id }
             guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
+            // The ack of a message that was copied to the delay queue does not count as finishing it.
             return Loop(
                 retryQueue: retry, waiting: retry.ready,
                 failures: isRejected ? queue.history.map(\.discarded) : retry.published, fresh: queue.published,
@@ -123,15 +123,14 @@ struct Retries: Sendable {
             guard Self.failsNearlyAlways(loop, over: period), isGrowing || wasRetrying else { return nil }
         } else {
             let pilesUp = isGrowing && Self.hasSteadyTraffic(loop, over: period)
-            // Messages that are given up after a few attempts do not trigger this, because each of them also counts
-            // once as new or finished.
+            // A message that is given up after a few attempts also counts once as new or finished, so such messages
+            // keep this ratio low.
             let isCircling = failureCount >= Self.circlingFactor * max(newCount, finishedCount, 1)
             let earlyCount = loop.waiting.values(from: period, to: period * 2 / 3).max() ?? 0
             let persists = wasRetrying && Double(count) >= Self.lastingShare * Double(earlyCount)
-            guard wasRetrying || failureCount >= Self.minFailuresEach * count else { return nil }
-            guard pilesUp || isCircling || persists else {
-                return nil
-            }
+            let failsRepeatedly = failureCount >= Self.minFailuresEach * count
+            guard wasRetrying || failsRepeatedly else { return nil }
+            guard pilesUp || isCircling || persists else { return nil }
         }
         retryQueue = loop.retryQueue?.object
         waiting = loop.waiting

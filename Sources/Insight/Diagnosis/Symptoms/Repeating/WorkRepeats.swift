@@ -39,12 +39,11 @@ struct Redeliveries: Sendable {
     /// The number of consumer restarts per period that is tolerated. Each restart redelivers the messages that the
     /// consumer held, which is not a loop.
     private static let toleratedRestarts = 3
-    /// Thresholds in redeliveries per ack. From `certain` a loop is reported, from `lasting` a reported loop stays
-    /// open, and from `noted` a possible loop is shown as `info`. Messages that fail once and then succeed cause fewer
-    /// redeliveries than acks.
+    /// Thresholds for the number of redeliveries per ack. A loop is reported at `certain` or above, and then stays open
+    /// at `lasting` or above. A possible loop is shown as `info` at `noted` or above.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// A slow loop is suspected if the queue is at its lowest length, but not empty, in at least this share of the
-    /// samples. A healthy queue that is so often nearly empty would sometimes be completely empty.
+    /// A slow loop is suspected if the queue's length is at its minimum, which is above 0, in at least this share of
+    /// the samples. The messages that never leave are then probably the ones that loop.
     private static let floorShare = 0.5
     /// The minimum number of redeliveries per ack for a slow loop.
     private static let slowLoopPerAck = 0.15
@@ -65,6 +64,7 @@ struct Redeliveries: Sendable {
         guard queue.latest.redelivered > 0, !queue.delaysRetries else { return nil }
         let redelivered = queue.history.map(\.redelivered)
         let steadyRise = queue.facts.steadyRate(of: redelivered) { window in
+            // Ignore as many redeliveries as a few consumer restarts would cause.
             let mostHeld = queue.history.values(from: window).map(\.unacked).max() ?? 0
             return Self.toleratedRestarts * (mostHeld + 1)
         }
@@ -88,6 +88,7 @@ struct Redeliveries: Sendable {
         guard redelivered.rises(over: period), let floor = lengths.min(), floor > 0,
             queue.ready.values(from: period).contains(0)
         else { return false }
+        // A loop that is already known need not pass the remaining checks again.
         guard !wasLoop else { return true }
         let isOftenAtFloor = Double(lengths.count { $0 == floor }) >= floorShare * Double(lengths.count)
         return isOftenAtFloor && redelivered.rate(over: period) >= slowLoopPerAck * queue.settled.rate(over: period)

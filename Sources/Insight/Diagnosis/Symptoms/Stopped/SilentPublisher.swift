@@ -59,8 +59,7 @@ struct Silence {
     private static let minTime: Seconds = 90
     /// A flow that has lasted this long, and since the start of the history, is not just a job that has finished.
     private static let constantTime: Seconds = 300
-    /// The allowance for a late sample. In a steady flow every sample shows new messages, but a sample may arrive this
-    /// much later than usual.
+    /// A flow of messages still counts as unbroken if one of its samples arrives this much later than usual.
     private static let sampleJitter: Seconds = 5
     /// The maximum number of candidate channels whose histories are fetched to find the publisher. With more candidates
     /// none is fetched, because that would put too much load on the broker.
@@ -94,8 +93,9 @@ struct Silence {
             queue.role == .work, !Purpose.errorQueue.matches(queue.id.name)
         else { return nil }
         // Walk back from the start of the silence for as long as every sample showed new messages.
-        let flow = published.rows.dropLast().reversed().prefix {
-            $0.until - $0.time < facts.lag + Self.sampleJitter && $0.value > 0
+        let flow = published.rows.dropLast().reversed().prefix { row in
+            let unchangedFor = row.until - row.time
+            return unchangedFor < facts.lag + Self.sampleJitter && row.value > 0
         }
         self.queue = queue
         flowEnded = published.changedAt
@@ -105,7 +105,9 @@ struct Silence {
         // A silence that is already reported need not pass the remaining checks again.
         guard !facts.isOpen(.silentPublisher, queue.object) else { return }
         let wasSteady = flowEnded - flowBegan >= facts.patience && messages >= Self.minMessages
-        guard wasSteady, seconds >= Habit.pauseMargin * published.usualPause(while: { $0 > 0 }) else { return nil }
+        guard wasSteady else { return nil }
+        let usualPause = published.usualPause(while: { publishedSoFar in publishedSoFar > 0 })
+        guard seconds >= Habit.pauseMargin * usualPause else { return nil }
     }
 
     var usualPerSecond: Double { Double(messages) / max(1, flowEnded - flowBegan) }

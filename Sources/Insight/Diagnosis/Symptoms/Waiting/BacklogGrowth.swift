@@ -29,8 +29,7 @@ struct BacklogGrowth: Sendable {
         let ongoingPeriod = keepsGrowing ? facts.periods.trend : nil
         guard let period = Self.period(of: queue, backlogged: seconds) ?? ongoingPeriod else { return nil }
         self.period = period
-        // If messages expire faster than the backlog grows, the backlog only follows the publish rate. That is a loss
-        // rather than growth.
+        // If more messages expire than the backlog gains, the problem is the loss of messages and not the backlog.
         if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
             return nil
         }
@@ -52,7 +51,9 @@ struct BacklogGrowth: Sendable {
     /// any earlier backlog lasted, and no longer than `backlogged`, the age of the current one.
     private static func period(of queue: QueueFacts, backlogged: Seconds) -> Seconds? {
         let facts = queue.facts
-        let earlierBacklogs = queue.ready.map { $0 > 0 }.rows.dropLast().filter(\.value)
+        let hadReadyMessages = queue.ready.map { $0 > 0 }
+        // The last row is the current backlog.
+        let earlierBacklogs = hadReadyMessages.rows.dropLast().filter(\.value)
         let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
         let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
         let minGrowthTime = isNearOverflow ? facts.patience : facts.scaled(minTime)
@@ -71,7 +72,7 @@ struct UnackedSurplus: Sendable {
     /// Consumers may normally hold as many messages as they acknowledge in this time, because the number of messages in
     /// flight grows with the traffic (Little's law).
     private static let minHoldTime: Seconds = 1
-    /// Consumers that have built up and then finished a similar number of messages this often are working in batches.
+    /// If the number of unacked messages has fallen from a similar level this often, the consumers work in batches.
     private static let minBatches = 3
 
     /// For how long the consumers have held unacked messages without a break.
@@ -93,9 +94,9 @@ struct UnackedSurplus: Sendable {
         let keepsGrowing =
             wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0
         let ongoingPeriod = keepsGrowing ? periods.trend : nil
-        guard let period = growthPeriod ?? ongoingPeriod,
-            Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
-        else { return nil }
+        guard let period = growthPeriod ?? ongoingPeriod else { return nil }
+        let normallyHeld = Self.minHoldTime * queue.settled.rate(over: period)
+        guard Double(queue.latest.unacked) > normallyHeld else { return nil }
         // Rule out batch processing. It makes the count rise and fall like a sawtooth, which can seem to rise for
         // minutes if the samples are about one batch apart.
         let comparableLevel = Int(Double(queue.latest.unacked) / Habit.burstMargin)

@@ -42,8 +42,8 @@ struct DeadLettersArriving: ProblemRule {
     static func detection(_ queue: QueueFacts) -> Detection? {
         let facts = queue.facts
         guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
-        // The slack is the largest rise that is still ignored.
-        let steadyRise = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 })
+        let largestIgnoredRise = minGrowth.ofNote - 1
+        let steadyRise = facts.steadyRate(of: queue.total, slack: { _ in largestIgnoredRise })
         guard let window = steadyRise?.window, window >= facts.periods.recent else { return burst(into: queue) }
         // Average the rate only over the time for which the queue has been filling.
         let span = max(window, facts.periods.trend)
@@ -89,16 +89,15 @@ struct DeadLettersArriving: ProblemRule {
             let traffic = max(
                 source.published.rate(over: window), source.history.map(\.firstDeliveries).rate(over: window))
             if traffic > 0 { return min(1, rate / traffic) }
-            // Nothing is known about a source that was read only once, so it raises no alarm yet.
+            // A source that was read only once has no rates yet. Report a share of 0, because nil would raise an alarm.
             return source.history.span == 0 ? 0 : nil
         }
         let sources = queue.failingSources
         let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in
             guard let lossRate = source.discardRate ?? source.unreadRate else { return nil }
             let reason = lossReason(of: source)
-            return (
-                lossRate, Origin(queue: source.id.name, reason: reason, share: share(min(lossRate, rate), of: source))
-            )
+            let sourceShare = share(min(lossRate, rate), of: source)
+            return (rate: lossRate, origin: Origin(queue: source.id.name, reason: reason, share: sourceShare))
         }
         if !provenOrigins.isEmpty { return provenOrigins.sorted { $0.rate > $1.rate }.map(\.origin) }
         let guessedSource = sources.count == 1 ? sources[0] : sourceGuessedFromName(of: queue)

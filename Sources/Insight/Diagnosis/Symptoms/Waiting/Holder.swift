@@ -2,11 +2,11 @@ import WarrenManagementModel
 
 /// A consumer that holds messages and has acknowledged none for much longer than its work usually takes.
 struct Holder: Sendable {
-    /// The time allowed for a consumer that may be collecting a batch: it still gets deliveries and has not reached its
-    /// prefetch limit.
+    /// How long a consumer may go without an ack if it may be collecting a batch, that is, while it still gets
+    /// deliveries and is below its prefetch limit.
     private static let batchTime: Seconds = 300
-    /// The time allowed for a consumer's first jobs while no other messages wait. It is RabbitMQ's default consumer
-    /// timeout.
+    /// How long a consumer that has never sent an ack may hold its first messages, while no others are waiting. This is
+    /// RabbitMQ's default consumer timeout.
     private static let firstJobTime: Seconds = 1_800
     /// The minimum time for which an AMQP 1.0 link or an MQTT client must hold messages to count as stuck. It is
     /// shorter than the default patience, because a link's figures are always current and need no allowance for late
@@ -49,10 +49,10 @@ struct Holder: Sendable {
     /// For how long a consumer may hold messages without an acknowledgement.
     private static func limit(of stall: QueueFacts.Stall, _ queue: QueueFacts) -> Seconds {
         let facts = queue.facts
-        // A worker that schedules tasks acknowledges them when they start, so it pauses for as long as its running jobs
-        // take.
-        var limit = max(
-            queue.holdsScheduledTasks ? facts.periods.trend : facts.patience, Habit.jobMargin * queue.usualHold)
+        // A worker that holds scheduled tasks acknowledges each one when it starts it. It sends no acks while it is
+        // busy with running jobs, so it is allowed more time.
+        let baseLimit = queue.holdsScheduledTasks ? facts.periods.trend : facts.patience
+        var limit = max(baseLimit, Habit.jobMargin * queue.usualHold)
         let hasRoom = if let prefetch = stall.consumer.prefetch { stall.held < prefetch } else { false }
         // A consumer that is below its prefetch limit and still gets deliveries may be collecting a batch.
         if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
@@ -127,7 +127,8 @@ struct Hoard: Sendable {
         else { return nil }
         let held = min(busiest.channel?.last?.unacked ?? 0, queue.latest.unacked)
         let otherConsumerCount = queue.consumers.count - 1
-        let isLopsided = held >= minHeld && held >= imbalance * (queue.latest.unacked - held) / otherConsumerCount
+        let heldByOthers = queue.latest.unacked - held
+        let isLopsided = held >= minHeld && held >= imbalance * heldByOthers / otherConsumerCount
         let seconds = queue.history.duration { $0.unacked >= minHeld }
         return isLopsided && seconds >= queue.facts.patience ? (busiest, held, seconds) : nil
     }

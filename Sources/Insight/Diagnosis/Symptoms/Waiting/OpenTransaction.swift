@@ -53,11 +53,15 @@ struct OpenTransaction: ProblemRule {
         }
     }
 
-    /// For how long the channel has neither committed nor rolled back. Either makes the `uncommitted` count fall. A
-    /// commit also moves the channel's counters, because RabbitMQ counts publishes and acks when they are committed.
+    /// For how long the channel has neither committed nor rolled back.
     private static func openTime(_ uncommitted: Timeline<Int>, of channel: Observations.Tracked<ChannelInfo>) -> Seconds
     {
-        min(uncommitted.notFallenFor, channel.history.map { $0.published + $0.settled }.unchangedFor)
+        // Both a commit and a rollback make the uncommitted count fall.
+        let sinceCountFell = uncommitted.notFallenFor
+        // A commit also moves the channel's counters, because RabbitMQ counts publishes and acks once they are
+        // committed.
+        let sinceCountersMoved = channel.history.map { $0.published + $0.settled }.unchangedFor
+        return min(sinceCountFell, sinceCountersMoved)
     }
 
     var clients: [Client] { [client] }

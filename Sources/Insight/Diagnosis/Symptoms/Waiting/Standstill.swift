@@ -9,8 +9,8 @@ struct Standstill: Sendable {
     private static let firstPollingPause: Seconds = 330
 
     let seconds: Seconds
-    /// Whether the standstill deserves a warning. It does not if the queue never had a consumer, does not look like a
-    /// delay queue and has received nothing new, because its messages were probably parked there on purpose.
+    /// False if the messages were probably parked in the queue on purpose: it never had a consumer, does not look like
+    /// a delay queue, and has received nothing new.
     let isAlarm: Bool
     /// The queue's count of redeliveries when the standstill began.
     private let redeliveredBefore: Int
@@ -28,17 +28,17 @@ struct Standstill: Sendable {
         let isOverdue = idleFor >= Self.allowedPause(of: queue, usualPause: usualPause)
         // A consumer that holds a message on its first delivery may just be running a long job. `Holder` judges that
         // case.
-        let isFirstAttempt =
-            queue.hasConsumers && queue.latest.unacked > 0 && queue.latest.redelivered <= redeliveredBefore
+        let hasNoRedeliveries = queue.latest.redelivered <= redeliveredBefore
+        let isFirstAttempt = queue.hasConsumers && queue.latest.unacked > 0 && hasNoRedeliveries
         // A consumer that has just arrived has had no time for the messages.
-        let hasNewConsumer =
-            queue.hasConsumers && facts.now - (queue.record.unconsumedAt ?? -.infinity) < facts.patience
-            && queue.latest.redelivered <= redeliveredBefore
+        let sinceWithoutConsumer = facts.now - (queue.record.unconsumedAt ?? -.infinity)
+        let hasNewConsumer = queue.hasConsumers && sinceWithoutConsumer < facts.patience && hasNoRedeliveries
         let isNewStandstill = isOverdue && !isFirstAttempt && !hasNewConsumer
         let isOngoing = earlier != nil && Self.isOngoing(in: queue, progress: progress)
         guard isNewStandstill || isOngoing else { return nil }
 
-        seconds = max(idleFor, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
+        let earlierDuration = earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0
+        seconds = max(idleFor, earlierDuration)
         // Whether messages have kept arriving during the standstill, not counting its first moments.
         let isFed = queue.history.map { $0.published + $0.ready }.change(over: idleFor - facts.periods.recent) > 0
         let isMeantToMove = queue.hasConsumers || queue.wasConsumed || queue.mayBeDelayQueue
@@ -79,8 +79,8 @@ struct Standstill: Sendable {
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
-        // The counters prove a standstill only for as long as they have included every consumer. Recent redeliveries
-        // show that they include even a consumer that stays too briefly to be listed.
+        // Unchanged counters prove a standstill only for as long as they have included every consumer. If they show
+        // recent redeliveries, they evidently count the consumer, even one that leaves before it is listed.
         let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
         let countersValidFor = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
         let idleFor = min(readyFor, progress.unchangedFor, sinceDrained, countersValidFor)

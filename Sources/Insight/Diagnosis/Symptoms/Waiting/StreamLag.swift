@@ -27,6 +27,7 @@ struct StreamLag: ProblemRule {
                 client: facts.client(of: reader.connection, in: reader.queue.vhost), lag: lags.last ?? 0,
                 growthPerSecond: lags.rate(over: facts.patience),
                 retained: facts.observed.queues[reader.queue]?.latest?.total)
+            // An offset that the broker does not report must not be mistaken for a reader that has stopped.
             let offsetUnchangedFor = reader.offset == nil ? 0 : offsets.unchangedFor
             let isGrowing = isGrowing(lags, offsetUnchangedFor: offsetUnchangedFor, facts)
             let isOngoing = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
@@ -50,7 +51,8 @@ struct StreamLag: ProblemRule {
             // because the statistics may repeat a sample.
             let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
             guard let growth, growth > 0 else { return false }
-            // At this rate, building up the current lag takes `lag * window / growth` seconds.
+            // At this rate the current lag took `lag * window / growth` seconds to build up. Check whether that exceeds
+            // the trend period, with both sides multiplied by `growth`.
             let hasGrownForLong = Double(lags.last ?? 0) * window > Double(growth) * facts.periods.trend
             return window >= facts.periods.trend || hasGrownForLong
         }
