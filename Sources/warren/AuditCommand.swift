@@ -76,7 +76,8 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         if addresses.contains(StandardStream.name) {
             throw ValidationError("to audit definitions from standard input, use --file -")
         }
-        if file != nil, remote.namesBroker || !addresses.isEmpty {
+        let namesBroker = remote.namesBroker || !addresses.isEmpty
+        if file != nil, namesBroker {
             throw ValidationError("specify a broker or --file, not both")
         }
     }
@@ -184,6 +185,7 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         }
         do {
             let handle = try FileHandle(forReadingFrom: URL(filePath: ignore))
+            // Read one byte more than the limit, to detect a file that is too large.
             let data = try handle.read(upToCount: Self.maxIgnoreFileSize + 1) ?? Data()
             guard data.count <= Self.maxIgnoreFileSize else {
                 throw Failure("--ignore \(ignore): it is larger than 1 MiB", .usage)

@@ -90,7 +90,7 @@ extension BrokerOptions {
     /// The `--bind` address with a port, such as "127.0.0.1:5672" or "[::1]:5672".
     private func address(_ port: Int) -> String { "\(bind):\(port)".bracketingHost }
 
-    /// Writes to standard error, unless the console uses the screen.
+    /// Writes a line to standard error, but only if there is no terminal on which the console could be drawn.
     @Sendable private static func printUnlessOnScreen(_ text: String) {
         if !Screen.isAvailable { Main.standardError("warren: \(text)") }
     }

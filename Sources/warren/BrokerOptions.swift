@@ -138,7 +138,7 @@ struct BrokerOptions: ParsableArguments {
     /// messages, it costs little to snapshot quorum queues and defragment memory often, and that saves a lot of memory.
     var holdsFewMessages = false
 
-    /// The limits of a node that ``holdsFewMessages``.
+    /// The reduced limits that apply if ``holdsFewMessages`` is set.
     private static let smallQuorumLogBytes = 1 << 20
     private static let smallMaxIdleBytes = 4 << 20
 
@@ -189,7 +189,8 @@ struct BrokerOptions: ParsableArguments {
         let home = environment["HOME"] ?? NSHomeDirectory()
         // A single node and a cluster cannot read each other's directories.
         let subdirectory = nodeCount == 1 ? "/warren/data" : "/warren/cluster-\(nodeCount)"
-        return (stateHome ?? home + "/.local/state") + subdirectory
+        let stateDirectory = stateHome ?? "\(home)/.local/state"
+        return stateDirectory + subdirectory
     }
 }
 

@@ -87,13 +87,16 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
             throw error
         }
         try printReport(of: check, broker: brokerLabel)
+        // For Nagios, `printReport` has already decided the exit code.
         if format != .nagios { try failIfNeeded(after: check) }
     }
 
     /// The broker's label in Prometheus metrics: its context, or else the first of its addresses in sorted order. It
     /// comes from the command line alone, so that it is the same whether or not the broker can be reached.
     private var brokerLabel: String {
-        remote.context ?? (remote.addresses + addresses).min().map(Self.withoutLogin) ?? "localhost"
+        if let context = remote.context { return context }
+        guard let firstAddress = (remote.addresses + addresses).min() else { return "localhost" }
+        return Self.withoutLogin(firstAddress)
     }
 
     /// Prints the result in the chosen format.
@@ -113,7 +116,9 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
 
     /// Throws if the check found a problem at the `--fail-on` level, or could not finish.
     private func failIfNeeded(after check: Check) throws {
-        if !check.problems(from: failOn.problemSeverity).isEmpty {
+        let hasFailingProblem = !check.problems(from: failOn.problemSeverity).isEmpty
+        if hasFailingProblem {
+            // A problem that was found decides the exit code, even if the check also timed out.
             if let timeoutMessage = check.timeoutMessage { throw Failure(timeoutMessage, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
         }
@@ -125,8 +130,9 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
 
     /// Removes the user and the password from an address: "http://ops:secret@mq" becomes "http://mq".
     private static func withoutLogin(_ address: String) -> String {
-        // Remove everything up to the last `@`, except for a scheme and its `//`.
-        address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { $0.1 }
+        // The match begins at the last `//`, or at the start if there is none, and ends at the last `@`. Only the
+        // captured `//` is kept.
+        address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { match in match.1 }
     }
 
     /// The Nagios report for a check that failed with an error; nil if the command line does not ask for that format.

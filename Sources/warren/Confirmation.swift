@@ -1,7 +1,7 @@
 import Foundation
 import WarrenConfig
 
-/// Asks the user for confirmation before a command changes a broker.
+/// The yes-or-no prompt that a command shows before it changes a broker.
 enum Confirmation {
     /// Asks for confirmation at the terminal. If `name` is given, the user must type it instead of "y".
     ///
@@ -23,6 +23,7 @@ enum Confirmation {
         let lines = AsyncStream<String> { continuation in
             Thread.detachNewThread { continuation.yield(readLine() ?? "") }
         }
-        return await lines.first { _ in true } ?? ""
+        for await line in lines { return line }
+        return ""
     }
 }

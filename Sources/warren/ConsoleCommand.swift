@@ -39,7 +39,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         try refuseUnusedOptions(remote)
         // Connecting may run the context's password command, which can hang, so ctrl-c must work meanwhile.
         if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
-            let outcome = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
+            let session = ConsoleSession(broker: try target.broker(display), display: display)
+            let outcome = await Result { try await session.run() }
             for endpoint in target.endpoints { await endpoint.shutdown() }
             return try outcome.get()
         }
@@ -76,7 +77,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         let embeddedBroker = ConsoleBroker(
             endpoints: [services.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try services.mover(), drills: try services.drills())
-        let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
+        let session = ConsoleSession(broker: embeddedBroker, display: display)
+        let outcome = await Result { try await session.run() }
         try await services.stop()
         try outcome.get()
     }

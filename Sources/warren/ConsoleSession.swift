@@ -8,13 +8,13 @@ import WarrenPanelKit
 import WarrenRecording
 import WarrenTerminal
 
-/// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.
+/// Runs the interactive console on a broker until the user quits. Without a terminal, it prints a snapshot instead.
 struct ConsoleSession {
     /// The broker that the console shows first.
     let broker: ConsoleBroker
     let display: DisplayOptions
 
-    /// The default size of a snapshot.
+    /// The screen size at which a snapshot is drawn, unless `--size` gives another.
     static let snapshotSize = Size(columns: 120, rows: 40)
 
     func run() async throws {

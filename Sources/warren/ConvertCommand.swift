@@ -10,7 +10,6 @@ import WarrenMessagesModel
 import WarrenRemote
 
 extension MessagesCommand {
-    /// `warren messages convert`.
     struct Convert: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "Convert classic queues to quorum queues, with their bindings, settings and messages.",
@@ -43,8 +42,9 @@ extension MessagesCommand {
                 }
                 // Ask all questions before the first conversion, so that a "no" leaves every queue unchanged.
                 var readdressedQueues: Set<QueueID> = []
-                for plan in plans where try allowReaddressing || confirmsReaddressing(plan) {
-                    readdressedQueues.insert(plan.names.queue)
+                for plan in plans {
+                    let mayReaddress = try allowReaddressing || askToAcceptReaddressing(plan)
+                    if mayReaddress { readdressedQueues.insert(plan.names.queue) }
                 }
                 for plan in plans {
                     try await carryOut(plan, readdressing: readdressedQueues, at: endpoint, of: target)
@@ -58,8 +58,8 @@ extension MessagesCommand {
             _ plan: ConversionPlan, readdressing readdressedQueues: Set<QueueID>, at endpoint: RemoteEndpoint,
             of target: RemoteTarget
         ) async throws {
-            // A resumed conversion may have duplicated messages. Warn of that now, because the result, which says so
-            // too, is never printed if this run is killed after its last change.
+            // An interrupted conversion may have duplicated messages. The result says so too, but warn now, in case
+            // this run is killed between its last change and printing the result.
             if plan.stage == .interrupted {
                 Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
             }
@@ -108,7 +108,7 @@ extension MessagesCommand {
         /// Asks the user to accept that retries may be lost for messages that cannot keep their exchange or routing
         /// key. Returns false if the plan has no such messages. Throws if the user declines or gave `--yes`, which does
         /// not cover this risk.
-        private func confirmsReaddressing(_ plan: ConversionPlan) throws -> Bool {
+        private func askToAcceptReaddressing(_ plan: ConversionPlan) throws -> Bool {
             guard plan.readdressesMessages else { return false }
             let name = plan.names.queue.name
             let refusal = Failure(

@@ -92,7 +92,8 @@ struct DefinitionsCommand: Subcommand {
                     guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
                     try await send(comparison, to: endpoint)
                     // Do not compare again if the import changed our own login, because the broker may now refuse it.
-                    guard comparison.loginWarning == nil else { return print("Imported.") }
+                    let changedOwnLogin = comparison.loginWarning != nil
+                    if changedOwnLogin { return print("Imported.") }
                     comparison = try await request.afterImport.compare(with: endpoint)
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")
                 }
@@ -124,7 +125,7 @@ struct DefinitionsCommand: Subcommand {
         }
     }
 
-    /// What the broker is compared with.
+    /// The options that name the definitions to compare or import: those of a file, or of another broker.
     struct SourceOptions: ParsableArguments {
         @Argument(
             help: ArgumentHelp(
@@ -150,7 +151,8 @@ struct DefinitionsCommand: Subcommand {
         /// definitions file, which is empty with `--from`.
         func brokerAndFile(_ remote: EndpointOptions, for use: EndpointOptions.Use) throws -> (EndpointOptions, String)
         {
-            let operands = try Operands(words, from == nil ? ["FILE"] : [], at: remote, for: use)
+            let requiredArguments: [String] = from == nil ? ["FILE"] : []
+            let operands = try Operands(words, requiredArguments, at: remote, for: use)
             return (operands.remote, try StandardStream.path(toRead: operands.values.first ?? ""))
         }
 

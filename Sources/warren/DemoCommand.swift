@@ -84,7 +84,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         return broker
     }
 
-    /// The broker for the console. It reports purges, conversions and drawn frames to the workload.
+    /// Wraps the running broker for the console, and makes it notify the demo's workload of purges, conversions and
+    /// drawn frames.
     private func consoleBroker(
         for services: RunningServices, settings: ConsoleSettings, reportingTo workload: DemoWorkload
     ) throws -> ConsoleBroker {
@@ -103,7 +104,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     /// Runs the console, with the workload's traffic for as long as it is open.
     private func runConsole(on embeddedBroker: ConsoleBroker, _ workload: DemoWorkload) async throws {
         let traffic = Task { await workload.run() }
-        let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
+        let session = ConsoleSession(broker: embeddedBroker, display: display)
+        let outcome = await Result { try await session.run() }
         traffic.cancel()
         await traffic.value
         try outcome.get()

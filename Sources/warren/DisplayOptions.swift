@@ -64,6 +64,5 @@ struct DisplayOptions: ParsableArguments {
         return settings
     }
 
-    /// The refresh interval, if one is given.
     var interval: Duration? { refresh.map { .milliseconds(Int($0 * 1000)) } }
 }

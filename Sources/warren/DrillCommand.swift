@@ -93,8 +93,8 @@ struct DrillCommand: Subcommand {
                 valueName: "command"))
         var restartCommand: String?
 
-        /// The options for a remote broker, such as `--insecure`. The main command consumes them wherever they appear,
-        /// so a drill can read them only by sharing this option group.
+        /// The options for a remote broker, such as `--insecure`. `WarrenCommand` declares the same group and consumes
+        /// these options wherever they appear, so this command sees their values only if it declares the group too.
         @OptionGroup(visibility: .private) var remote: EndpointOptions
 
         @Option(help: ArgumentHelp("Duration of the end-to-end drill.", valueName: "seconds"))
@@ -138,13 +138,15 @@ struct DrillCommand: Subcommand {
                 // Refuse a command that is empty or ends with `;`, `&` or `|`, because the shell would run the appended
                 // node name as a program.
                 let lastCharacter = command.last { !$0.isWhitespace }
-                if let lastCharacter, !";&|".contains(lastCharacter) { continue }
+                let commandSeparators: Set<Character> = [";", "&", "|"]
+                if let lastCharacter, !commandSeparators.contains(lastCharacter) { continue }
                 throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
             }
         }
 
         private func validateBrokerOptions() throws {
-            if uris.isEmpty, crashCommand != nil || !management.isEmpty {
+            let requiresURI = crashCommand != nil || !management.isEmpty
+            if uris.isEmpty, requiresURI {
                 throw ValidationError("--management and --crash-command require --uri: the AMQP address of each node")
             }
             if remote.namesBroker || remote.vhost != nil || !remote.amqpAddresses.isEmpty {
@@ -233,7 +235,8 @@ struct DrillCommand: Subcommand {
                 let report = await runDrill(drill) { partialReport in
                     // Show the step that is running, which is the last one and has no verdict yet.
                     guard line.redraws, let check = partialReport.checks.last, check.verdict == nil else { return }
-                    let status = check.saw.isEmpty ? check.claim : check.saw
+                    let observation = check.saw
+                    let status = observation.isEmpty ? check.claim : observation
                     line.show("\(drill.rawValue), step \(partialReport.checks.count): \(status)".visible)
                 }
                 line.end()

@@ -148,12 +148,14 @@ struct EndpointOptions: ParsableArguments {
         return plan
     }
 
-    /// The context that `--context` names, if any, adjusted to `--user`.
+    /// Loads the saved context that `--context` names; nil without that option. If `--user` names another user, the
+    /// context's own login is removed.
     private func loadContext(environment: [String: String]) throws -> Context? {
         var savedContext = try Failure.reading("--context") {
             try context.map { try ContextFile.load(path: nil, environment: environment).context(named: $0) }
         }
-        if savedContext?.token != nil, login.user != nil || login.passwordFile != nil {
+        let hasLoginOptions = login.user != nil || login.passwordFile != nil
+        if savedContext?.token != nil, hasLoginOptions {
             throw Failure("this context logs in with a token: leave out --user and --password-file", .usage)
         }
         // If `--user` names another user, drop the context's password, which belongs to the context's user.

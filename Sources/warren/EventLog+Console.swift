@@ -4,8 +4,8 @@ import WarrenChanges
 import WarrenLocalCluster
 
 extension EventLog {
-    /// The log of brokers in the console's own process, beside the action log. Nil if the file cannot be written: the
-    /// console must also work with a read-only home.
+    /// Opens `console.log`, the log of a broker that is embedded in the console, in the directory of the action log.
+    /// Returns nil if the file cannot be written, because the console must also work with a read-only home directory.
     static func ofConsole() -> EventLog? {
         let folder = ActionLog.standard(environment: ProcessInfo.processInfo.environment).file
             .deletingLastPathComponent()

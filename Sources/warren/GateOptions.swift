@@ -19,7 +19,7 @@ struct GateOptions: ParsableArguments {
     )
     var accept: [StopCheck.Risk] = []
 
-    /// The question and the node that it is about; nil for an ordinary check.
+    /// Whether `--safe-to-stop` or `--caught-up` was given, and for which node; nil if neither was.
     var question: (NodeGate.Question, node: String)? {
         if let safeToStop { return (.safeToStop, node: safeToStop) }
         if let caughtUp { return (.caughtUp, node: caughtUp) }
@@ -28,7 +28,8 @@ struct GateOptions: ParsableArguments {
 
     func validate() throws {
         if safeToStop != nil, caughtUp != nil { throw ValidationError("use either --safe-to-stop or --caught-up") }
-        if question == nil, wait != nil || !accept.isEmpty {
+        let requiresQuestion = wait != nil || !accept.isEmpty
+        if question == nil, requiresQuestion {
             throw ValidationError("--wait and --accept require --safe-to-stop or --caught-up")
         }
     }

@@ -8,7 +8,7 @@ struct HelpPage {
     /// accepted so that existing scripts keep working.
     var unusedOptions: [String] = []
 
-    /// The options that are unused unless a command connects over AMQP or reads Prometheus metrics.
+    /// Option names for ``unusedOptions``. Commands list them if they do not connect over AMQP, or read no metrics.
     static let amqp = "--amqp"
     static let metrics = "--metrics"
 
@@ -30,7 +30,9 @@ struct HelpPage {
     }
 
     private var exampleLines: [String] {
-        [examples.count == 1 ? "EXAMPLE:" : "EXAMPLES:"] + examples.flatMap { ["  # \($0.value)", "  \($0.key)"] }
+        var lines = [examples.count == 1 ? "EXAMPLE:" : "EXAMPLES:"]
+        for (command, explanation) in examples { lines += ["  # \(explanation)", "  \(command)"] }
+        return lines
     }
 
     /// Removes the ``unusedOptions`` from a help text. An option's first line is indented by two spaces, and its
@@ -48,7 +50,7 @@ struct HelpPage {
     }
 }
 
-/// A command below `warren`.
+/// A subcommand of `warren`, at any depth. Each one supplies the examples for its `--help`.
 protocol Subcommand: ParsableCommand {
     static var helpPage: HelpPage { get }
 }

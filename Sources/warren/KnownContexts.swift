@@ -18,7 +18,8 @@ struct KnownContexts {
         file = Result { () throws(FileError) in
             try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
         }
-        labels = ((try? file.get().contexts) ?? []).map(ContextLabel.init)
+        let contexts = (try? file.get().contexts) ?? []
+        labels = contexts.map(ContextLabel.init)
     }
 
     /// Adds the broker that the console starts on to the list of contexts. Returns a copy of that broker whose settings
@@ -64,6 +65,7 @@ struct KnownContexts {
         settings.contexts = labels
         // Send no notifications in the demo, whose problems are deliberate.
         let isDemo = settings.hasTour
-        settings.notify = isDemo ? nil : (try? file.get().notify) ?? Notify()
+        let configuredNotifications = try? file.get().notify
+        settings.notify = isDemo ? nil : (configuredNotifications ?? Notify())
     }
 }

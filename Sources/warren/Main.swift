@@ -137,7 +137,7 @@ enum Main {
             standardError("warren: \(visible(failure.description))")
             exit(failure.status.rawValue)
         }
-        // Shells report the end by a signal as 128 plus its number.
+        // By shell convention, a process that a signal has ended exits with 128 plus the signal's number.
         if let interrupted = error as? Interrupted { exit(128 + interrupted.signal) }
         let code = WarrenCommand.exitCode(for: error)
         let message = WarrenCommand.fullMessage(for: error)
@@ -156,7 +156,6 @@ enum Main {
             .joined(separator: "\n")
     }
 
-    /// Writes text to standard error, followed by `terminator`.
     static func standardError(_ text: String, terminator: String = "\n") { put(text + terminator, to: STDERR_FILENO) }
 
     /// Writes a line to standard error, with the prefix "warren: " and without control characters.

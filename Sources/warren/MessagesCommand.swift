@@ -94,8 +94,8 @@ struct MessagesCommand: Subcommand {
             // Standard input may hold different messages on each run, so never resume an earlier restore from it.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
-            // The restore stops at a message from another queue than the first message's, unless the user names the
-            // target queue. It stops at a message from another vhost, unless the user names the vhost as well.
+            // As a precaution, the restore stops if the file mixes messages from several queues or vhosts. Naming the
+            // target queue allows any source queue, and also giving `--vhost` allows any source vhost.
             let acceptsAnyQueue = queue != nil
             let acceptsAnyVhost = acceptsAnyQueue && options.remote.vhost != nil
             let source = RestoreFile(
@@ -149,7 +149,9 @@ struct MessagesCommand: Subcommand {
         @OptionGroup var options: Options
 
         func validate() throws {
-            if toOrigin == (to != nil) { throw ValidationError("specify the target with either --to or --to-origin") }
+            let hasTargetQueue = to != nil
+            let hasExactlyOneTarget = hasTargetQueue != toOrigin
+            if !hasExactlyOneTarget { throw ValidationError("specify the target with either --to or --to-origin") }
             if toOrigin, toVhost != nil {
                 throw ValidationError("--to-origin stays in the queue's vhost; leave --to-vhost out")
             }
@@ -203,7 +205,7 @@ struct MessagesCommand: Subcommand {
         }
     }
 
-    /// What save, restore and move have in common.
+    /// The options and the logic that the `save`, `restore` and `move` subcommands share.
     struct Options: ParsableArguments {
         static var log: ActionLog { .standard(environment: ProcessInfo.processInfo.environment) }
 
@@ -258,7 +260,8 @@ struct MessagesCommand: Subcommand {
                 throw Failure("--only: \(error.text)", .usage)
             }
             try await remote.withEndpoint { endpoint, broker in
-                var order = makeOrder(remote.vhost ?? preferredVhost ?? broker.context?.vhost ?? fallbackVhost)
+                let vhost = remote.vhost ?? preferredVhost ?? broker.context?.vhost ?? fallbackVhost
+                var order = makeOrder(vhost)
                 order.selection = selection
                 order.count = count ?? order.count
                 order.allowsConversion = consent.allowConversion
@@ -307,7 +310,7 @@ struct MessagesCommand: Subcommand {
             try await confirm(plan, heading: heading)
             return try await runUntilSignal {
                 try await carryOut(order, at: endpoint) { report in
-                    // The broker may have changed while the user was asked, so plan again.
+                    // Plan again unless `--yes` skipped the question, because the broker may have changed meanwhile.
                     let plan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
                     return try await mover.move(plan, at: endpoint, to: destination, report: report)
                 }
@@ -330,17 +333,18 @@ struct MessagesCommand: Subcommand {
             let notice = MoveNotice(plan)
             let order = plan.order
             if yes, notice.warnings.isEmpty { return }
-            var lines = [
-                "\(heading).", order.isLook ? "The messages must be read to find their origins." : order.summary,
-            ]
+            let onlyReadsMessages = order.isLook
+            let summary = onlyReadsMessages ? "The messages must be read to find their origins." : order.summary
+            var lines = ["\(heading).", summary]
             if case .file(let file) = order.source, file.firstLine == nil {
                 lines.append(
                     "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
             }
             for line in lines + notice.lines + extraLines { Main.standardError(line.visible) }
             if yes { return }
-            try await Confirmation.ask(
-                typing: notice.risksLoss ? order.from.name : nil, orFailWith: "no message was moved")
+            // If messages could be lost, the user must type the queue's name instead of "y".
+            let nameToType = notice.risksLoss ? order.from.name : nil
+            try await Confirmation.ask(typing: nameToType, orFailWith: "no message was moved")
         }
 
         /// Sends dead letters back to the queues in which they failed. Those queues are named in the message headers,
@@ -352,7 +356,8 @@ struct MessagesCommand: Subcommand {
             var order = order
             var printedWarnings: [String] = []
             let readingPlan = try await MovePlan.read(order.look, at: endpoint)
-            if readingPlan.isHarmedByReturn {
+            let requeueMayDropMessages = readingPlan.isHarmedByReturn
+            if requeueMayDropMessages {
                 // Limit the move to the messages that are ready now, so that the confirmation covers all of them.
                 order.count = min(order.count, try await mover.countReady(in: order.from, at: endpoint))
                 guard order.count > 0 else { return MoveTally() }
@@ -377,6 +382,7 @@ struct MessagesCommand: Subcommand {
         /// Asks once for both the move and the reading before it, without repeating the warnings that they share.
         private func confirm(_ plan: MovePlan, withWarningsOf readingPlan: MovePlan, heading: String) async throws {
             let moveWarnings = MoveNotice(plan).warnings
+            // Compare by suffix, because the move's version of a warning may begin with an extra sentence.
             var extraLines = MoveNotice(readingPlan).warnings.filter { readingWarning in
                 !moveWarnings.contains { $0.hasSuffix(readingWarning) }
             }
@@ -410,13 +416,14 @@ struct MessagesCommand: Subcommand {
                 }
             }
             await source.close()
-            let risk = source.hold?.atRisk
+            let messagesAtRisk = source.hold?.atRisk
             // Warn here after a cancellation or an error, because the caller then prints no result that would mention
             // the risk.
-            let endedEarly = Task.isCancelled || (try? result.get()) == nil
-            if let risk, endedEarly { Main.warn(risk.clause) }
+            let hasFailed = (try? result.get()) == nil
+            let endedEarly = Task.isCancelled || hasFailed
+            if let messagesAtRisk, endedEarly { Main.warn(messagesAtRisk.clause) }
             var tally = try result.get()
-            if let risk { tally.atRisk.append(risk) }
+            if let messagesAtRisk { tally.atRisk.append(messagesAtRisk) }
             return tally
         }
 

@@ -1,8 +1,8 @@
 /// The arguments of a command that takes the addresses of a broker first, and then arguments of its own.
 struct Operands {
-    /// The options of the command, with those addresses.
+    /// The command's broker options, plus the addresses that were found among the arguments.
     let remote: EndpointOptions
-    /// The command's own arguments.
+    /// The arguments that follow the addresses, such as a queue and a file.
     let values: [String]
 
     /// Splits a command's plain arguments into the broker's addresses and the command's own arguments.

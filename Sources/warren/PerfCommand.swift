@@ -125,7 +125,6 @@ struct PerfCommand: AsyncParsableCommand, Subcommand {
         try show(reports)
     }
 
-    /// Runs all rounds on all brokers.
     private func measure(_ brokers: [AMQPURI]) async throws -> [LoadReport] {
         var reports: [LoadReport] = []
         let line = ProgressLine()

@@ -17,7 +17,6 @@ final class ProgressLine: Sendable {
         redraws = isatty(STDERR_FILENO) == 1 && ProcessInfo.processInfo.environment["TERM"] != "dumb"
     }
 
-    /// How often progress is shown.
     var interval: Duration { redraws ? .milliseconds(250) : .seconds(1) }
 
     /// Shows a line of progress. On a terminal, it replaces the previous one.

@@ -125,7 +125,7 @@ struct QueuesCommand: Subcommand {
         }
     }
 
-    /// What declare and purge have in common.
+    /// The options and the logic that the `declare` and `purge` subcommands share.
     struct Change: ParsableArguments {
         typealias Planning = @Sendable (UnattendedConsole, QueueID) async throws -> UnattendedConsole.Plan
 

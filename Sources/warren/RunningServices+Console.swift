@@ -9,7 +9,6 @@ import WarrenMessages
 extension RunningServices {
     var uris: [AMQPURI] { get throws { try amqpAddresses.map { try AMQPURI("amqp://\($0)") } } }
 
-    /// Creates the mover for messages of this broker.
     func mover() throws -> MessageMover {
         let addresses = try uris
         return MessageMover(origin: .thisProcess) { () throws(EndpointError) in addresses }
@@ -21,7 +20,6 @@ extension RunningServices {
         { [first = amqpAddresses.first] _, _ in first }
     }
 
-    /// Creates the runner with which the console runs drills on this broker.
     func drills() throws -> BrokerDrills {
         let addresses = try uris
         return BrokerDrills(management: [endpoint]) { _ throws(EndpointError) in addresses }

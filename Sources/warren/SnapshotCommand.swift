@@ -75,7 +75,7 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
         let isListPanel = panel.noun != nil
         let printsTable = format == .text && size == nil && isListPanel
         let printsScreen = format == .text && !printsTable
-        // The screen's header counts the problems, so it needs the diagnosis too.
+        // The header of the screen shows the number of problems, so drawing any panel requires the diagnosis.
         let needsDiagnosis = printsScreen || panel == .diagnosis
         let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
             of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: needsDiagnosis,

@@ -30,7 +30,8 @@ enum StandardStream {
         return inputPath
     }
 
-    /// Lets `write` create a temporary file, and prints what it has written, also if it then fails.
+    /// Calls `write` with the path of a temporary file, and then copies that file to standard output. If `write`
+    /// throws, whatever it has written is still printed.
     static func printFile(writtenBy write: (_ path: String) async throws -> Void) async throws {
         let directory = try TemporaryDirectory()
         defer { directory.remove() }

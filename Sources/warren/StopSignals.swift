@@ -71,8 +71,8 @@ final class StopSignals: @unchecked Sendable {
             exit(128 + number)
         }
         Task {
-            // Only a further ctrl-c cuts the cleanup short, because programs such as timeout(1) send their signal
-            // twice.
+            // React only to a further SIGINT (ctrl-c). A repeated SIGTERM must not cut the cleanup short, because
+            // programs such as timeout(1) send it twice.
             while let nextSignal = await wait() { if nextSignal == SIGINT { giveUp() } }
         }
         Task {

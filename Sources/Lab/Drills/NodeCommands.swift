@@ -29,8 +29,8 @@ package struct NodeCommands: NodeControl {
     /// supplied the command, and is used only in the error message.
     private func run(_ command: String, option: String, for node: DrillNode) async throws {
         do throws(UserCommand.Failure) {
-            // The node's name comes from the broker, so pass it as an argument to prevent shell injection. SIGPIPE is
-            // ignored, because after ctrl-c nobody may be reading the error output, and a restart must still finish.
+            // The node's name comes from the broker, so it is passed as `$1` to prevent shell injection. The `trap`
+            // ignores SIGPIPE, because a restart must finish even if nobody reads its error output after ctrl-c.
             let script = "trap '' PIPE; \(command.trimmingCharacters(in: .whitespacesAndNewlines)) \"$1\""
             try await UserCommand.run(
                 ["/bin/sh", "-c", script, "sh", node.name], variables: ["WARREN_NODE_NUMBER": "\(node.index + 1)"],

@@ -65,7 +65,7 @@ struct AcksDrill {
     private func consumeSomeAndCrash(_ queue: String) async throws -> Set<Int> {
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .byHand)
-        // Acknowledge one full prefetch at a time. The next one is then held without an ack.
+        // Acknowledge one full prefetch at a time. The deliveries that follow the last ack stay unacknowledged.
         for _ in 0..<Self.ackedCount / Self.prefetch {
             let held = try await consumer.takeDeliveries(atLeast: Self.prefetch, waitingFor: "a full prefetch")
             consumer.acknowledge(through: held[Self.prefetch - 1])

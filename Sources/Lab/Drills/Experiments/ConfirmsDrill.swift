@@ -43,6 +43,7 @@ struct ConfirmsDrill {
             "\(earlyConfirms) confirms came before the message was in a queue. The median confirm took "
                 + "\(transientMedian.words) for transient messages and \(persistentMedian.words) for persistent ones.",
             figures: ["early": earlyConfirms])
+        // These two are added separately, because the initialiser takes only whole numbers.
         outcome.figures["transient_ms"] = transientMedian.milliseconds
         outcome.figures["persistent_ms"] = persistentMedian.milliseconds
         return outcome
@@ -64,7 +65,10 @@ struct ConfirmsDrill {
                 [number], to: .init(exchange: exchange, isPersistent: number >= countPerKind))
             waits += answers.map(\.waited)
             // Numbers start at 0, so each queue must hold `number + 1` messages by now.
-            for queue in queues where try await witness.count(queue) <= number { earlyConfirms += 1 }
+            for queue in queues {
+                let messageCount = try await witness.count(queue)
+                if messageCount < number + 1 { earlyConfirms += 1 }
+            }
         }
         return (earlyConfirms, waits)
     }

@@ -8,7 +8,6 @@ struct DurabilityDrill {
     /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
-    /// The number of messages in each case.
     private static let messagesPerCase = 10
 
     func run() async throws {
@@ -129,9 +128,10 @@ struct DurabilityDrill {
         do {
             try await client.call(ExchangeDeclare(exchange: exchange, passive: true))
         } catch ClientError.refused(code: 404, _) {
-            return (false, count, false)
+            return (hasExchange: false, count: count, isBound: false)
         }
-        return (true, count, try await client.publishAndWait([0], to: .init(exchange: exchange)).confirmed == 1)
+        let answers = try await client.publishAndWait([0], to: .init(exchange: exchange))
+        return (hasExchange: true, count: count, isBound: answers.confirmed == 1)
     }
 
     // MARK: Rules of queues
@@ -208,7 +208,7 @@ struct DurabilityDrill {
         // An auto-delete queue is deleted only after it has had a consumer.
         if isAutoDelete { try await client.consume(queue, prefetch: 1, acks: .byHand) }
         await client.close()
-        // Counting the messages is a use of the queue, which would keep it from expiring.
+        // Wait for the expiry before counting, because counting uses the queue and would keep it from expiring.
         if let expiryMilliseconds = arguments["x-expires"]?.integer {
             try await Task.sleep(for: .milliseconds(expiryMilliseconds) * 2)
         }

@@ -92,7 +92,7 @@ struct PrefetchDrill {
                 samples[index].append(try await rate(of: queue, backlog: backlog, prefetch: size))
             }
         }
-        return samples.map { $0.sorted()[1] }
+        return samples.map { threeRates in threeRates.sorted()[1] }
     }
 
     /// Measures deliveries per second with one prefetch value, until the backlog is consumed or half of the drill's

@@ -66,7 +66,7 @@ struct QuorumDrill {
             try await traffic.waitForConfirms(Self.messageCount)
             traffic.beginOutage()
             try await bench.crash(leader)
-            // Wait for more confirms than were in flight, so that some come from the new leader.
+            // Wait for more confirms than the old leader can have had in flight, so that some come from the new leader.
             try await traffic.waitForConfirms(2 * Self.messageCount)
         }
         let ledger = traffic.ledger
@@ -107,7 +107,9 @@ struct QuorumDrill {
         let (answers, symptom) = try await publishWithoutMajority(to: queue, with: client)
         await client.crash()
         try await bench.restartAll()
-        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.messageCount }
+        let drainedNumbers = Set(try await bench.drain(queue, at: bench.first))
+        // The messages that were published without a majority have higher numbers, and are not counted.
+        let recovered = drainedNumbers.count { $0 < Self.messageCount }
         return Outcome(
             holds: answers.confirmed == 0 && recovered == Self.messageCount,
             "With \(runningCount) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "

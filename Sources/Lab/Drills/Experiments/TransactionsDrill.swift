@@ -9,14 +9,15 @@ struct TransactionsDrill {
     let bench: DrillRun
 
     /// The number of messages that one transaction publishes to each queue.
-    private static let size = 100
+    private static let messagesPerTransaction = 100
     /// How many times a node is crashed during a commit.
-    private static let crashes = 5
+    private static let crashCount = 5
 
     func run() async throws {
         try await bench.check(
             "A commit puts all messages into their queues, and none arrives before it.",
-            did: "Published \(Self.size) messages to each of three queues in one transaction.", checkCommit)
+            did: "Published \(Self.messagesPerTransaction) messages to each of three queues in one transaction.",
+            checkCommit)
         try await bench.check(
             "A rollback leaves no trace.",
             did: "Published 10 messages and acknowledged 10 deliveries, rolled back, and committed nothing.",
@@ -28,7 +29,7 @@ struct TransactionsDrill {
         try await bench.check(
             "A crash during a commit leaves all or nothing.",
             did: "Committed to three queues without a pause, and \(bench.crashVerb) the client's node, up to "
-                + "\(Self.crashes) times.",
+                + "\(Self.crashCount) times.",
             needs: [.crashes], checkCrashDuringCommit)
         try await bench.check(
             "What do transactions cost? RabbitMQ's guide says that they are 250 times slower.",
@@ -61,12 +62,12 @@ struct TransactionsDrill {
             for queue in queues { counts.append(try await client.count(queue)) }
             return counts
         }
-        for queue in queues { client.publish(0..<Self.size, to: .queue(queue)) }
+        for queue in queues { client.publish(0..<Self.messagesPerTransaction, to: .queue(queue)) }
         let before = try await counts()
         try await client.call(TxCommit())
         let after = try await counts()
         return Outcome(
-            holds: before.allSatisfy { $0 == 0 } && after.allSatisfy { $0 == Self.size },
+            holds: before.allSatisfy { $0 == 0 } && after.allSatisfy { $0 == Self.messagesPerTransaction },
             "The queues had \(before.listed) messages before the commit, and \(after.listed) after it.")
     }
 
@@ -115,14 +116,15 @@ struct TransactionsDrill {
             try await bench.count(freeQueue, at: bench.first) ?? 0,
             try await bench.count(fullQueue, at: bench.first) ?? 0,
         ]
-        let overflowNote = counts[1] > 5 ? " The commit went beyond the limit." : ""
+        let fullQueueCount = counts[1]
+        let overflowNote = fullQueueCount > 5 ? " The commit went beyond the limit." : ""
         return atomicityOutcome(
             counts == [expectedCount, expectedCount],
             "The commit \(answer); the queues have \(counts.listed) messages.\(overflowNote)")
     }
 
-    /// Returns the outcome of an atomicity check. Only Warren promises that a transaction is atomic, so on other
-    /// brokers a partial transaction "fails as documented".
+    /// Returns the outcome of an atomicity check; `saw` is the observation for the report. Only Warren promises that a
+    /// transaction is atomic, so on other brokers a partial transaction "fails as documented".
     private func atomicityOutcome(_ isAtomic: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
         var outcome = Outcome(holds: isAtomic, saw, figures: figures)
         if !isAtomic, bench.product != "Warren" {
@@ -143,7 +145,7 @@ struct TransactionsDrill {
         var timesComplete = 0
         var timesAbsent = 0
         var totalCommits = 0
-        for round in 1...Self.crashes {
+        for round in 1...Self.crashCount {
             let commitCount = try await commitUntilCrash(queues)
             totalCommits += commitCount
             try await bench.restartAll()
@@ -154,36 +156,41 @@ struct TransactionsDrill {
                     holds: false, "Crash \(round) lost \(lostCount.grouped) committed messages.",
                     figures: ["lost": lostCount])
             }
+            // Transactions are counted from 0, so `commitCount` is the index of the one that was open at the crash.
             let openNumbers = Self.messageNumbers(ofTransaction: commitCount)
             let openCounts = numbersByQueue.map { $0.count(where: openNumbers.contains) }
             if openCounts.allSatisfy({ $0 == 0 }) {
                 timesAbsent += 1
-            } else if openCounts.allSatisfy({ $0 == Self.size }) {
+            } else if openCounts.allSatisfy({ $0 == Self.messagesPerTransaction }) {
                 timesComplete += 1
             } else {
                 return atomicityOutcome(
                     false,
-                    "Crash \(round) left a part of the open transaction: \(openCounts.listed) of \(Self.size) messages. "
+                    "Crash \(round) left a part of the open transaction: "
+                        + "\(openCounts.listed) of \(Self.messagesPerTransaction) messages. "
                         + "The \(totalCommits.grouped) committed ones were complete.",
                     figures: ["crashes": round, "lost": 0, "partial": 1])
             }
-            bench.reportProgress("\(round) of \(Self.crashes) crashes: all or nothing so far.")
+            bench.reportProgress("\(round) of \(Self.crashCount) crashes: all or nothing so far.")
         }
         return Outcome(
             holds: true,
-            "The open transaction was complete after \(timesComplete) of \(Self.crashes) crashes, "
+            "The open transaction was complete after \(timesComplete) of \(Self.crashCount) crashes, "
                 + "and absent after \(timesAbsent). "
                 + "The \(totalCommits.grouped) committed ones were complete."
                 + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
-            figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
+            figures: ["crashes": Self.crashCount, "lost": 0, "partial": 0])
     }
 
     /// The numbers of the messages that a transaction publishes to each queue. Transactions are counted from 0.
-    private static func messageNumbers(ofTransaction index: Int) -> Range<Int> { index * size..<(index + 1) * size }
+    private static func messageNumbers(ofTransaction index: Int) -> Range<Int> {
+        let firstNumber = index * messagesPerTransaction
+        return firstNumber..<(firstNumber + messagesPerTransaction)
+    }
 
     /// How many committed messages are missing, summed over the queues.
     private static func countLost(in numbersByQueue: [Set<Int>], afterCommits commitCount: Int) -> Int {
-        let committedNumbers = 0..<commitCount * Self.size
+        let committedNumbers = 0..<commitCount * Self.messagesPerTransaction
         let lostPerQueue = numbersByQueue.map {
             committedNumbers.count - $0.count(where: committedNumbers.contains)
         }

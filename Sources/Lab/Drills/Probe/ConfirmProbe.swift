@@ -6,15 +6,14 @@ package import WarrenAMQPClient
 package import WarrenDrillModel
 package import WarrenManagementModel
 
-/// Returns AMQP addresses that were verified to reach the broker that the console shows, and no other. They use
-/// `vhost`; if that is nil, each address keeps its own vhost.
+/// Returns AMQP addresses that are verified to belong to the broker that the console shows. If `vhost` is given, it
+/// replaces the vhost in each address.
 package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
 
 /// Measures outages as a client sees them. The probe declares one quorum queue through each node, so that each node
-/// leads one queue. Then it publishes to and consumes from every queue through every node. Like most clients, it stays
-/// connected while confirms are late.
+/// leads one queue. Then it publishes to and consumes from every queue through every node. Like most clients, it does
+/// not reconnect just because confirms are late.
 package struct ConfirmProbe: ConfirmProbing {
-    /// A node's display name and its AMQP address.
     package typealias Target = (name: String, address: AMQPURI)
 
     private static let reportInterval: Duration = .milliseconds(500)
@@ -72,6 +71,7 @@ package struct ConfirmProbe: ConfirmProbing {
             for (index, node) in nodes.enumerated() {
                 group.addTask { await run.keepClientsRunning(at: node.address, node: index) }
             }
+            // Cancellation makes the sleep throw, which ends the loop.
             repeat { report(run.reading()) } while (try? await Task.sleep(for: reportInterval)) != nil
             return run.reading()
         }
@@ -128,7 +128,8 @@ package struct ConfirmProbe: ConfirmProbing {
         guard let connection = try? await ClientConnection.open(address) else { return false }
         let deletions = queues.map { QueueDelete(queue: $0) }
         let timeout = Task {
-            if (try? await Task.sleep(for: deletionTimeout)) != nil { await connection.abort() }
+            let hasTimedOut = (try? await Task.sleep(for: deletionTimeout)) != nil
+            if hasTimedOut { await connection.abort() }
         }
         defer { timeout.cancel() }
         let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
@@ -159,8 +160,8 @@ private final class ProbeRun: Sendable {
 
     func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
 
-    /// Publishes and consumes through one node, and reconnects after each failure, until the task is cancelled. `node`
-    /// is the node's index in the ledger, which also records why the node is disconnected.
+    /// Publishes and consumes through one node, and reconnects after each failure, until the task is cancelled. The
+    /// reason for each failure is recorded in the ledger, under the index `node`.
     func keepClientsRunning(at address: AMQPURI, node: Int) async {
         repeat {
             let failure: ClientError?
@@ -222,51 +223,53 @@ private final class ProbeRun: Sendable {
     /// nil if the task is cancelled.
     private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
         let queue = queues[route.queue]
-        let tally = NIOLoopBoundBox.makeBoxSendingValue(Tally(), eventLoop: connection.eventLoop)
+        let state = NIOLoopBoundBox.makeBoxSendingValue(PublisherState(), eventLoop: connection.eventLoop)
         let (failures, failureSink) = AsyncStream.makeStream(of: ClientError.self)
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()
-            channel.onLoop { self.installCallbacks(on: $0, route: route, tally: tally, failureSink: failureSink) }
+            channel.onLoop { self.installCallbacks(on: $0, route: route, state: state, failureSink: failureSink) }
             try await channel.call(ConfirmSelect())
         } catch {
             return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
-        // The next call is scheduled first, so that publishing resumes after a turn in which the channel had no room.
+        // Schedule the next call before checking for room, so that a full channel does not end the publishing.
         @Sendable func publishAndReschedule(_ channel: ClientChannel) {
-            guard !tally.value.isOver else { return }
+            guard !state.value.isOver else { return }
             channel.onLoop(atNextMultipleOf: ProbeReading.interval, publishAndReschedule)
-            guard tally.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
+            guard state.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
             let number = ledger.withLock { $0.publish() }
-            tally.value.recordPublish(number)
+            state.value.recordPublish(number)
             Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
         }
         channel.onLoop(publishAndReschedule)
-        defer { channel.onLoop { _ in tally.value.isOver = true } }
+        defer { channel.onLoop { _ in state.value.isOver = true } }
         return await failures.first { _ in true }
     }
 
     /// Makes a publishing channel record its confirms in the ledger. The channel's end is reported to `failureSink`,
     /// and so are `maxRefusals` nacks in a row.
     private func installCallbacks(
-        on channel: ClientChannel, route: ProbeLedger.Route, tally: NIOLoopBoundBox<Tally>,
+        on channel: ClientChannel, route: ProbeLedger.Route, state: NIOLoopBoundBox<PublisherState>,
         failureSink: AsyncStream<ClientError>.Continuation
     ) {
         channel.onConfirm = { [self] tag, multiple, isAck in
             let isSettled = { (entry: (tag: UInt64, number: Int)) in multiple ? entry.tag <= tag : entry.tag == tag }
-            for entry in tally.value.unconfirmed where isAck && isSettled(entry) {
-                ledger.withLock { $0.confirm(entry.number, on: route, at: now()) }
+            if isAck {
+                for entry in state.value.unconfirmed where isSettled(entry) {
+                    ledger.withLock { $0.confirm(entry.number, on: route, at: now()) }
+                }
             }
-            tally.value.unconfirmed.removeAll(where: isSettled)
-            tally.value.refusals = isAck ? 0 : tally.value.refusals + 1
-            if tally.value.refusals >= Self.maxRefusals { failureSink.yield(.unreachable("every message was refused")) }
+            state.value.unconfirmed.removeAll(where: isSettled)
+            state.value.refusals = isAck ? 0 : state.value.refusals + 1
+            if state.value.refusals >= Self.maxRefusals { failureSink.yield(.unreachable("every message was refused")) }
         }
         channel.onEnd = { failureSink.yield($0) }
     }
 
     /// The state of one publishing channel.
-    private struct Tally {
+    private struct PublisherState {
         private var lastTag: UInt64 = 0
         var unconfirmed: [(tag: UInt64, number: Int)] = []
         /// The number of nacks since the last ack.

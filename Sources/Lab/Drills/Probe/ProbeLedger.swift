@@ -13,8 +13,8 @@ struct ProbeLedger: Sendable {
     static let maxPause = 3 * (ProbeReading.interval / .milliseconds(1))
     /// A confirmed message is overdue if it has not been delivered within this time.
     private static let deliveryTime = 1_000.0
-    /// An overdue message counts as lost once this time has passed since its confirm and since the last outage on any
-    /// route.
+    /// A confirmed message counts as lost if it is still undelivered this long after its confirm. Any outage restarts
+    /// this wait.
     static let lossTime = 10_000.0
     /// Only this many of the latest outages are kept in each list.
     private static let maxOutages = 100
@@ -27,7 +27,8 @@ struct ProbeLedger: Sendable {
         /// Records a confirm. If it comes after a long gap, that gap is stored as an outage that has ended.
         mutating func confirm(at now: Double) {
             if now - lastConfirm > maxPause {
-                endedOutages = endedOutages.suffix(maxOutages - 1) + [.init(from: lastConfirm, to: now)]
+                let outage = ProbeReading.Outage(from: lastConfirm, to: now)
+                endedOutages = endedOutages.suffix(maxOutages - 1) + [outage]
             }
             lastConfirm = now
         }
@@ -42,7 +43,7 @@ struct ProbeLedger: Sendable {
     private var totals: ProbeReading
     /// The outages of each route, indexed by node and then by queue.
     private var routes: [[Track]]
-    /// The outages of each queue, during which it confirms nothing through any node.
+    /// The outages of each queue. A queue has an outage while none of the nodes gets a confirm from it.
     private var queues: [Track]
     private var published = 0
     /// The numbers of the undelivered messages, each with the time of its confirm, or nil if it is unconfirmed.
@@ -60,6 +61,7 @@ struct ProbeLedger: Sendable {
     /// Records a publish and returns the message's number.
     mutating func publish() -> Int {
         published += 1
+        // Assigning a plain nil would remove the key instead of storing "not confirmed yet".
         undelivered[published] = .some(nil)
         return published
     }
@@ -87,7 +89,7 @@ struct ProbeLedger: Sendable {
     /// Returns the counts and outages up to `now`. This also marks the messages that have been overdue for too long as
     /// lost.
     mutating func reading(at now: Double) -> ProbeReading {
-        let overdueCount = reviewUndelivered(at: now)
+        let overdueCount = markLostAndCountOverdue(at: now)
         var reading = totals
         reading.end = now
         reading.lost = lostNumbers.count
@@ -101,7 +103,7 @@ struct ProbeLedger: Sendable {
 
     /// Marks the confirmed messages that have been missing for `lossTime` as lost. Returns the number of overdue
     /// messages that may still arrive.
-    private mutating func reviewUndelivered(at now: Double) -> Int {
+    private mutating func markLostAndCountOverdue(at now: Double) -> Int {
         // An unavailable node may be holding a message, so the wait for `lossTime` restarts after every outage.
         let latestOutages = routes.joined().compactMap { $0.outages(at: now).last }
         let lastOutageEnd = latestOutages.map { $0.to ?? now }.max()
@@ -123,6 +125,7 @@ struct ProbeLedger: Sendable {
         var joined: [ProbeReading.Outage] = []
         for outage in outages.sorted(by: { $0.from < $1.from }) {
             guard let last = joined.last, outage.from < (last.to ?? .infinity) else {
+                // This outage does not overlap the previous one.
                 joined.append(outage)
                 continue
             }

@@ -55,10 +55,11 @@ final class DrillClient: Sendable {
         fileprivate var acksAtOnce = false
         /// The publishes that are neither confirmed nor nacked yet, by delivery tag.
         fileprivate var unanswered: [UInt64: (number: Int, at: ContinuousClock.Instant)] = [:]
-        /// The delivery tag at which the next answer with the `multiple` flag starts. All earlier tags are answered.
+        /// An ack or nack with the `multiple` flag is applied from this delivery tag on, because all earlier tags are
+        /// already answered.
         fileprivate var nextMultipleStart: UInt64 = 1
         fileprivate var lastPublishedTag: UInt64 = 0
-        /// The numbers of the messages that the broker has returned as unroutable, until their confirms arrive.
+        /// The numbers of the messages that the broker has returned as unroutable, but has not yet confirmed or nacked.
         fileprivate var returned: Set<Int> = []
     }
 
@@ -118,7 +119,6 @@ final class DrillClient: Sendable {
         try await Self.withTimeLimit(connection, limit: limit) { try await channel.call(method) }
     }
 
-    /// Turns on publisher confirms.
     func selectConfirms() async throws {
         seen.withLock { $0.isConfirming = true }
         try await call(ConfirmSelect())
@@ -159,11 +159,11 @@ final class DrillClient: Sendable {
         async throws
     {
         let deadline = ContinuousClock.now + limit
-        var nextCheck = ContinuousClock.now + Self.blockCheckInterval
+        var nextBlockCheck = ContinuousClock.now + Self.blockCheckInterval
         while true {
-            if .now > nextCheck {
+            if .now > nextBlockCheck {
                 try await checkNotBlocked()
-                nextCheck += Self.blockCheckInterval
+                nextBlockCheck += Self.blockCheckInterval
             }
             let (isDone, end) = seen.withLock { (condition($0), $0.end) }
             if isDone { return }
@@ -176,7 +176,8 @@ final class DrillClient: Sendable {
     /// How often a waiting client checks whether the broker blocks it.
     private static let blockCheckInterval = Duration.seconds(2)
 
-    /// Throws if a resource alarm blocks publishers. That is a problem of the setup, and does not disprove a claim.
+    /// Throws `DrillError.setup` if a resource alarm blocks publishers, so that the alarm is not mistaken for a failed
+    /// experiment.
     private func checkNotBlocked() async throws {
         let reason = await withCheckedContinuation { continuation in
             channel.onLoop { continuation.resume(returning: $0.blockedReason) }
@@ -184,7 +185,6 @@ final class DrillClient: Sendable {
         if let reason { throw DrillError.setup("the broker blocks publishers: \(reason)") }
     }
 
-    /// Closes the connection gracefully.
     func close() async {
         let wasClosed = seen.withLock { exchange(&$0.isClosed, with: true) }
         if wasClosed { return }
@@ -238,7 +238,7 @@ final class DrillClient: Sendable {
     /// them.
     func fill(_ numbers: some Collection<Int> & Sendable, to route: Route) async throws {
         let confirmed = try await publishAndWait(numbers, to: route).confirmed
-        guard confirmed < numbers.count else { return }
+        if confirmed >= numbers.count { return }
         throw DrillError.setup(
             "the broker confirmed only \(confirmed) of \(numbers.count) messages; a policy may limit the queue")
     }

@@ -18,8 +18,7 @@ extension DrillRun {
     private static let countTimeout = Duration.seconds(10)
     /// How long a publish may go unanswered before it is retried on a new channel.
     private static let confirmTimeout = Duration.seconds(5)
-    /// How long ``pauseBeforeCrashes()`` waits.
-    private static let settlingTime = Duration.seconds(3)
+    private static let idleTimeBeforeCrashes = Duration.seconds(3)
 
     // MARK: Clients
 
@@ -120,8 +119,8 @@ extension DrillRun {
         return exchange
     }
 
-    /// Sets a policy for the queues and exchanges whose names begin with `namePrefix`. It outranks the broker's own
-    /// policies, and the drill's policies with a shorter prefix.
+    /// Sets a policy for the queues and exchanges whose names begin with `namePrefix`. Its priority is above that of
+    /// the broker's existing policies. Among the drill's own policies, the longest prefix wins.
     func setPolicy(_ definition: [String: JSONValue], for namePrefix: String) async throws {
         let policy = PolicyInfo(
             vhost: vhost, name: namePrefix + "*", pattern: "^" + namePrefix.replacing(".", with: "\\."),
@@ -198,8 +197,9 @@ extension DrillRun {
     /// In both `wanted` and the result, nil means that the queue does not exist.
     func count(_ queue: String, at node: DrillNode, becoming wanted: Int?) async throws -> Int? {
         do {
-            try await wait(for: "a count", within: Self.countTimeout) {
-                try await count(queue, at: node) == wanted ? true : nil
+            try await wait(for: "a count", within: Self.countTimeout) { () -> Bool? in
+                let actual = try await count(queue, at: node)
+                return actual == wanted ? true : nil
             }
             return wanted
         } catch DrillError.late {
@@ -248,8 +248,8 @@ extension DrillRun {
         }
     }
 
-    /// Returns a queue's home node or leader. Without the management API it returns the node through which the queue
-    /// was declared, which is the default on all brokers.
+    /// Returns a queue's home node or leader. Without the management API this returns `node`, because by default every
+    /// broker places a queue on the node through which it is declared.
     func home(of queue: String, declaredOn node: DrillNode) async throws -> DrillNode {
         guard !target.management.isEmpty, nodes.count > 1 else { return node }
         let name = try await wait(for: "the node of a queue") {
@@ -286,13 +286,12 @@ extension DrillRun {
     /// The words that a report uses for crashing a node, as in "crashed the leader" or "cut the power of the leader".
     var crashVerb: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
 
-    /// The nodes that are up.
     var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
 
-    /// Lets the broker come to rest before a crash experiment, because the drills' claims are about a broker in steady
-    /// use. Warren gets no such pause, and none is needed if no node can be crashed.
+    /// Waits a few seconds before a crash experiment, because the drills test a broker in steady use, not one that has
+    /// only just been set up. The wait is skipped for Warren, and if the drill cannot crash nodes.
     func pauseBeforeCrashes() async throws {
-        if product != "Warren", target.control != nil { try await Task.sleep(for: Self.settlingTime) }
+        if product != "Warren", target.control != nil { try await Task.sleep(for: Self.idleTimeBeforeCrashes) }
     }
 
     /// Crashes a node, and verifies the crash by waiting until a connection to that node ends.
@@ -300,7 +299,8 @@ extension DrillRun {
         guard let control = target.control else { throw DrillError.skipped(target.whyNoCrashes) }
         let watchingClient = try? await connect(to: node)
         try Task.checkCancellation()
-        // Mark the node as down first, so that it is restarted later. Even a command that fails may have killed it.
+        // Mark the node as down first, so that it is restarted later even if the crash command reports an error. The
+        // command may have killed the node all the same.
         state.withLock { $0.down.append(node) }
         // Use a new task, so that cancelling the drill does not interrupt the command.
         try await Task { try await control.crash(node) }.value
@@ -361,6 +361,5 @@ extension FieldTable {
         ["x-queue-type": .string("quorum"), "x-quorum-initial-group-size": .int32(Int32(clamping: members))]
     }
 
-    /// Returns these arguments followed by `more`.
     func with(_ more: FieldTable) -> FieldTable { FieldTable(pairs + more.pairs) }
 }

@@ -40,7 +40,8 @@ extension Double {
     /// The number as text, with one decimal place if it is below 10 and none otherwise: "0.4", "1,250".
     var roundedText: String {
         let tenths = (self * 10).whole
-        return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : whole.grouped
+        let isBelowTen = tenths < 100
+        return isBelowTen ? "\(tenths / 10).\(tenths % 10)" : whole.grouped
     }
 }
 

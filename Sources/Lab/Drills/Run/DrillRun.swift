@@ -43,6 +43,11 @@ struct Outcome {
         self.init(holds: true, saw, figures: figures, table: table)
         verdict = .measured
     }
+
+    init(skippedBecause reason: String) {
+        self.init(holds: true, reason)
+        verdict = .skipped
+    }
 }
 
 /// One run of a drill: its report, and everything that must be undone at the end.
@@ -91,8 +96,8 @@ final class DrillRun: Sendable {
     }
 
     var nodes: [DrillNode] { state.withLock { $0.nodes } }
-    /// The last node, which experiments crash first. They keep the first node up as long as possible, because it may
-    /// serve the only management API that the user gave.
+    /// The node that experiments crash first. `nodes[0]` stays up as long as possible, because it may serve the only
+    /// management API that the user gave.
     var last: DrillNode { nodes[nodes.count - 1] }
     var first: DrillNode { nodes[0] }
     /// The broker's name without its version.
@@ -115,15 +120,14 @@ final class DrillRun: Sendable {
         _ experiment: () async throws -> Outcome
     ) async throws {
         updateReport { $0.checks.append(DrillReport.Check(claim: claim, did: did, isMain: isMain)) }
-        var outcome: Outcome
+        let outcome: Outcome
         do {
             try needs.forEach(require)
             try Task.checkCancellation()
             try await restartAll()
             outcome = try await experiment()
         } catch DrillError.skipped(let reason) {
-            outcome = Outcome(holds: true, reason.sentence)
-            outcome.verdict = .skipped
+            outcome = Outcome(skippedBecause: reason.sentence)
         } catch DrillError.late(let what, let limit) {
             outcome = Outcome(holds: false, "\(DrillError.late(what, limit))".sentence)
         }
@@ -146,7 +150,7 @@ final class DrillRun: Sendable {
     /// Reports what a long experiment has seen so far.
     func reportProgress(_ saw: String) { updateReport { $0.checks[$0.checks.count - 1].saw = saw } }
 
-    /// Adds a problem to the report, and ends it with a full stop if it has none.
+    /// Adds a problem to the report. A missing full stop is appended to its text.
     func note(problem: String) {
         state.withLock { $0.report.problems.append(problem.hasSuffix(".") ? problem : problem + ".") }
     }
@@ -214,7 +218,8 @@ final class DrillRun: Sendable {
     private func checkForAlarm() async throws {
         _ = try await withConnection(to: first) { client in
             try await client.selectConfirms()
-            return try await client.publishAndWait([0], to: .queue(prefix))
+            let missingQueue = prefix
+            return try await client.publishAndWait([0], to: .queue(missingQueue))
         }
     }
 
@@ -225,7 +230,8 @@ final class DrillRun: Sendable {
         let queue = prefix + "node-\(client.node.index)"
         try await client.call(QueueDeclare(queue: queue, exclusive: true, arguments: .classic))
         do {
-            return try await wait(for: "a queue", within: .seconds(10)) { try await self.describe(queue) }.node
+            let info = try await wait(for: "a queue", within: .seconds(10)) { try await self.describe(queue) }
+            return info.node
         } catch DrillError.late {
             throw DrillError.setup(
                 "the management API does not list the queues of \(client.node.uri); does it belong to that broker?")

@@ -3,7 +3,6 @@ package import WarrenManagementModel
 
 /// The broker that drills run on, and what they may do to it.
 package struct DrillTarget: Sendable {
-    /// A management API.
     package typealias Endpoint = any Inspecting & Administering
 
     /// The AMQP address of each node, all with the same vhost; never empty.
@@ -14,7 +13,8 @@ package struct DrillTarget: Sendable {
     package var control: (any NodeControl)?
     /// The reason that a report gives for steps that are skipped because ``control`` is nil.
     package var whyNoCrashes = "no way to crash a node was given"
-    /// The broker's timeout for consumer acks, or nil unless it is short enough for a drill to wait for.
+    /// The broker's timeout for consumer acks. It is set only if it is short enough for a drill to wait until it
+    /// expires.
     package var ackTimeout: Duration?
 
     /// Creates a target. `nodes` must not be empty.
@@ -28,11 +28,10 @@ package struct DrillTarget: Sendable {
 
 /// A node of a ``DrillTarget``.
 package struct DrillNode: Hashable, Sendable {
-    /// Its index among the target's nodes, from 0.
+    /// The node's index in ``DrillTarget/nodes``.
     package let index: Int
     /// The node's name in the management API, such as rabbit@mq-1, or "HOST:PORT" if that API is not available.
     package let name: String
-    /// Its AMQP address.
     package let uri: AMQPURI
 }
 

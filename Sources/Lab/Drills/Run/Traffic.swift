@@ -21,8 +21,8 @@ final class Traffic: Sendable {
         /// The messages that must be published again, because their publisher disconnected before it saw a confirm.
         fileprivate var unconfirmed: [Int] = []
         fileprivate var isPublishing = true
-        /// The crash requests that no client has carried out yet, by the role of the client that must crash.
-        fileprivate var wantedCrashes: Set<Role> = []
+        /// The roles for which a crash has been requested, but no client has crashed yet.
+        fileprivate var requestedCrashes: Set<Role> = []
 
         var sent: Int { messages.count }
         /// The number of confirmed messages that were never processed.
@@ -80,8 +80,8 @@ final class Traffic: Sendable {
     var ledger: Ledger { state.withLock { $0 } }
 
     /// Runs a publisher on each node in `publishers` and a consumer on each node in `consumers`, while `meanwhile`
-    /// causes the crashes. Afterwards this waits until every message is confirmed, stops the clients, and counts the
-    /// messages that are left in the queue as processed.
+    /// causes the crashes. Then it waits until every message is confirmed, and stops the clients. Finally it drains the
+    /// queue, and counts the drained messages as processed.
     func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }
@@ -113,15 +113,15 @@ final class Traffic: Sendable {
 
     /// Crashes the next client in this role that has messages in flight, and waits until that has happened.
     func crash(_ role: Role) async throws {
-        state.withLock { _ = $0.wantedCrashes.insert(role) }
+        state.withLock { _ = $0.requestedCrashes.insert(role) }
         try await bench.wait(for: "an active client") { () -> Bool? in
-            let isPending = state.withLock { $0.wantedCrashes.contains(role) }
+            let isPending = state.withLock { $0.requestedCrashes.contains(role) }
             return isPending ? nil : true
         }
     }
 
     /// Returns whether the calling client must crash now. The request is removed, so that only one client crashes.
-    private func takeCrashRequest(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
+    private func takeCrashRequest(_ role: Role) -> Bool { state.withLock { $0.requestedCrashes.remove(role) != nil } }
 
     /// Waits until the consumers have processed every message or stop making progress. The broker requeues a crashed
     /// consumer's deliveries with a delay, so draining the queue at once could miss them.
@@ -171,6 +171,7 @@ final class Traffic: Sendable {
                 inFlight.formUnion(numbers)
                 client.publish(numbers, to: route)
                 try await Task.sleep(for: Self.batchInterval)
+                // Crash only after a publish, so that the crash leaves messages unconfirmed.
                 if !numbers.isEmpty, takeCrashRequest(.publisher) { return await client.crash() }
                 let answers = client.takeAnswers()
                 for answer in answers where answer.kind == .confirmed {
@@ -195,7 +196,8 @@ final class Traffic: Sendable {
             ledger.resent += ledger.unconfirmed.count
             let wantsNew = ledger.isPublishing && inFlightCount < Self.maxUnconfirmed
             let numbersToResend = exchange(&ledger.unconfirmed, with: [])
-            return numbersToResend + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
+            let newNumbers = ledger.newNumbers(wantsNew ? Self.batchSize : 0)
+            return numbersToResend + newNumbers
         }
     }
 

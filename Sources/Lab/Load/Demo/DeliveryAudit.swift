@@ -20,11 +20,11 @@ struct DeliveryAudit: Sendable {
     /// How many milliseconds a confirmed message may be missing after a later message was delivered, before it counts
     /// as lost. Only time with a consumer attached counts.
     static let patience: UInt64 = 5_000
-    /// Like ``patience``, but for the case that no later message was delivered.
+    /// How many milliseconds may pass without any delivery before a confirmed message counts as lost. This applies if
+    /// no later message was delivered; otherwise ``patience`` does.
     static let drainPatience: UInt64 = 30_000
 
     struct Counts: Hashable, Sendable {
-        /// Publishes that were confirmed.
         var confirmed = 0
         /// Confirmed messages that were not delivered in time.
         var lost = 0
@@ -55,7 +55,6 @@ struct DeliveryAudit: Sendable {
         ledgers = Array(repeating: ledger, count: publishers)
     }
 
-    /// What has been counted so far.
     var counts: Counts { ledgers.reduce(Counts()) { $0 + $1.counts } }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
@@ -77,7 +76,10 @@ struct DeliveryAudit: Sendable {
     }
 
     /// Records that a publisher's connection has ended, so the outcome of its unconfirmed publishes is unknown.
-    mutating func disconnected(_ publisher: Int) { ledgers[publisher].settle(through: .max, .unknown, at: 0) }
+    mutating func disconnected(_ publisher: Int) {
+        // The time does not matter, because only confirmed messages can become overdue.
+        ledgers[publisher].settle(through: .max, .unknown, at: 0)
+    }
 
     // MARK: Consumers
 
@@ -87,7 +89,7 @@ struct DeliveryAudit: Sendable {
         consumerCount += 1
     }
 
-    /// Records that a consumer has stopped.
+    /// Records that a consumer has stopped. If it was the last one, the time until a message is overdue stops running.
     mutating func detached(at now: UInt64) {
         guard consumerCount > 0 else { return }
         if consumerCount == 1 { earlierAttachedTime = attachedTime(by: now) }

@@ -6,7 +6,8 @@ final class DeliveryAudits: Sendable {
     private let marks: [String: UInt32]
     private let audits: Mutex<[String: DeliveryAudit]>
 
-    /// Creates an audit for each audited flow, and gives every flow its own mark. See ``mark(of:)``.
+    /// Creates an audit for each flow that is checked for lost messages. Every flow gets a random tag for its messages;
+    /// see ``mark(of:)``.
     init(_ flows: [DemoFlow]) {
         var audits: [String: DeliveryAudit] = [:]
         for flow in flows where flow.isAudited { audits[flow.queue] = DeliveryAudit(publishers: flow.publishers.count) }
@@ -31,7 +32,7 @@ final class DeliveryAudits: Sendable {
     func updateAudit<Value: Sendable>(of queue: String, _ update: (inout DeliveryAudit) -> Value) -> Value? {
         audits.withLock { audits in
             // Change the audit in place. Otherwise every call would copy it.
-            audits.index(forKey: queue).map { update(&audits.values[$0]) }
+            audits.index(forKey: queue).map { index in update(&audits.values[index]) }
         }
     }
 

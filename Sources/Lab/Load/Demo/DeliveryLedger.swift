@@ -32,8 +32,8 @@ struct DeliveryLedger: Sendable {
     private var latestConfirmed: UInt64 = 0
     /// When the last message was delivered, in milliseconds on a clock that runs only while a consumer is attached.
     private var lastDeliveryTime: UInt64 = 0
-    /// When the first entry was overtaken, that is, when a later message was delivered while the first was still
-    /// missing. Measured in total time with a consumer attached; nil if there is no such gap.
+    /// When a later message was delivered while the oldest one in `entries` was still missing; nil if that has not
+    /// happened. The time is on a clock that runs only while a consumer is attached.
     private var gapSince: UInt64?
     /// The messages that were removed from `entries` without having been delivered, in ascending order. Each records
     /// whether it was delivered later, and whether it counts as lost.
@@ -101,7 +101,8 @@ struct DeliveryLedger: Sendable {
         }
     }
 
-    /// Records a delivery, and updates `gapSince`. A number that was never published is ignored.
+    /// Records a delivery. If it overtakes the oldest undelivered message, its time is kept in `gapSince`. A number
+    /// that was never published is ignored.
     mutating func receive(_ number: UInt64, isRedelivered: Bool, at attachedTime: UInt64) {
         guard number < nextNumber, number > 0 else { return }
         lastDeliveryTime = max(lastDeliveryTime, attachedTime)
@@ -132,8 +133,9 @@ struct DeliveryLedger: Sendable {
         if index == 0 { retireFinishedEntries() }
     }
 
-    /// Records the delivery of a message that has left `entries`. The first delivery of a stray means that it is not
-    /// lost after all. Any other delivery is a duplicate, unless it is marked as redelivered or is too old to check.
+    /// Records the delivery of a message that has left `entries`. If the message is in `strays` and had not arrived
+    /// yet, it no longer counts as lost. Any other delivery is a duplicate, unless it is marked as redelivered or is
+    /// too old to check.
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
         let index = firstStrayIndex(notBelow: number)
         let isStray = index < strays.count && strays[offset: index].number == number
@@ -146,7 +148,7 @@ struct DeliveryLedger: Sendable {
         }
     }
 
-    /// The index of the first stray with at least this number; `strays.count` if there is none.
+    /// The index in `strays` of the first message whose number is at least `number`; `strays.count` if there is none.
     private func firstStrayIndex(notBelow number: UInt64) -> Int {
         // Use a binary search, because very many messages can arrive late when a queue recovers from an outage.
         var low = 0
@@ -188,15 +190,17 @@ struct DeliveryLedger: Sendable {
         while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
             // The wait starts at the message's confirm at the earliest.
             func waited(since start: UInt64) -> UInt64 {
-                attachedTime - min(attachedTime, max(start, entry.settledAt))
+                let waitStart = max(start, entry.settledAt)
+                return attachedTime > waitStart ? attachedTime - waitStart : 0
             }
             let isOvertaken = latestDelivered > firstNumber
             let isOverdueAfterGap = isOvertaken && waited(since: gapSince ?? 0) >= afterGap
-            // If no later message was delivered, this one may just be waiting in a long queue. It is then lost only if
-            // all deliveries have stopped for `afterSilence`, and either a later message was confirmed or the audit is
-            // ending (`afterSilence` is 0).
-            let silenceCounts = latestConfirmed > firstNumber || afterSilence == 0
-            let isOverdueAfterSilence = waited(since: lastDeliveryTime) >= afterSilence && silenceCounts
+            // If no later message was delivered, this one may just be waiting in a long queue. It is lost only if all
+            // deliveries have stopped although a later message was confirmed, or if the audit is ending.
+            let haveDeliveriesStopped = waited(since: lastDeliveryTime) >= afterSilence
+            let isLaterMessageConfirmed = latestConfirmed > firstNumber
+            let isAuditEnding = afterSilence == 0
+            let isOverdueAfterSilence = haveDeliveriesStopped && (isLaterMessageConfirmed || isAuditEnding)
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
             undeliveredCount -= 1

@@ -3,12 +3,13 @@ internal import Synchronization
 /// The beat: the interval at which the demo's publishers send their due messages. Each beat wakes all nodes and makes
 /// them sync their journals, so this interval determines the demo's CPU and disk load.
 final class DemoBeat: Sendable {
-    /// The usual interval.
+    /// The usual interval between two rounds of publishes.
     static let calm: Duration = .milliseconds(200)
-    /// The interval while the timeline is shown: short enough that each of its 10 ms buckets contains confirms.
+    /// The interval while the console shows the timeline of confirms. The timeline counts confirms per 10 ms, so a
+    /// longer interval would leave gaps in it.
     private static let quick: Duration = .milliseconds(10)
-    /// How long the quick beat continues after the timeline is hidden, so that it is still quick when the user has
-    /// confirmed the dialog that injects a fault.
+    /// How long the `quick` interval stays in use after the timeline is hidden. This gives the user time to confirm the
+    /// dialog that injects a fault.
     private static let quickLinger: Duration = .seconds(20)
 
     private let state = Mutex((isWatched: false, quickUntil: ContinuousClock.now))
@@ -32,8 +33,8 @@ final class DemoBeat: Sendable {
         while (try? await Task.sleep(for: DemoThrottle.period)) != nil { throttle.withLock { $0.endPeriod() } }
     }
 
-    /// Records whether the timeline of confirms is on the screen. After it is hidden, the beat stays quick for
-    /// `quickLinger`.
+    /// Records whether the timeline of confirms is on the screen. The `quick` interval is used while it is, and for
+    /// `quickLinger` afterwards.
     func set(isWatched: Bool) {
         state.withLock { state in
             if state.isWatched { state.quickUntil = .now + Self.quickLinger }

@@ -40,8 +40,8 @@ struct DemoConsumer: Sendable {
         do {
             try await ending.wait()
         } catch {
-            // The stuck consumer is repaired only when the user closes its connection. A crash of its node leaves it
-            // stuck, so that the steps of the demo's tour work in any order.
+            // The demo's stuck consumer starts to acknowledge only after the user has closed its connection. A crash of
+            // its node must leave it stuck, so that the user can try the demo's steps in any order.
             if case .stuck? = flow.trouble, case ClientError.refused(Self.connectionForced, _) = error {
                 repairs.repair(flow)
             }
@@ -117,7 +117,8 @@ struct DemoConsumer: Sendable {
         /// held for a later ack.
         func attach(to channel: ClientChannel) {
             channel.onDelivery = { [unowned channel] delivery in
-                if let flaw = self.receive(delivery) {
+                if let flaw = self.recordAndFindFlaw(in: delivery) {
+                    // An out-of-stock order is requeued until the queue's delivery limit dead-letters it.
                     channel.reject(delivery.tag, requeue: flaw == .outOfStock)
                 } else {
                     self.heldTags.append(delivery.tag)
@@ -125,8 +126,9 @@ struct DemoConsumer: Sendable {
             }
         }
 
-        /// Records a delivery. Returns the flaw for which the order must be rejected, or nil to acknowledge it.
-        private func receive(_ delivery: ClientChannel.Delivery) -> DemoFlaw? {
+        /// Records a delivery in the audit. Returns the flaw for which the order must be rejected, or nil to
+        /// acknowledge it.
+        private func recordAndFindFlaw(in delivery: ClientChannel.Delivery) -> DemoFlaw? {
             // Messages from another run or another queue are acknowledged without being audited.
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
             // A dead letter that the user has sent back is not a duplicate.
@@ -158,6 +160,7 @@ struct DemoConsumer: Sendable {
                 channel.acknowledge(heldTags[dueCount - 1], multiple: true)
                 heldTags.removeFirst(dueCount)
             }
+            // Whatever is still held now is due at the next call.
             dueCount = heldTags.count
             let boundSelf = NIOLoopBound(self, eventLoop: eventLoop)
             channel.onLoop(atNextMultipleOf: DemoBeat.calm) { boundSelf.value.acknowledgePeriodically($0) }
@@ -170,7 +173,7 @@ extension ClientMessage {
     /// one.
     private static let minDeathBytes = 80
 
-    /// Whether `x-death` occurs in the raw content header. In a message that was sent back, it is nested in another
-    /// header.
+    /// Whether `x-death` occurs anywhere in the raw content header. The bytes are searched because, once the user has
+    /// sent a dead letter back, its `x-death` is nested in another header.
     fileprivate var wasDeadLettered: Bool { header.count > Self.minDeathBytes && header.contains("x-death".utf8) }
 }

@@ -11,7 +11,8 @@ enum DemoDocument: Sendable {
     /// The name of each item, and its price in cents.
     private static let goods = [("teapot", 2450), ("mug", 890), ("green tea", 620), ("kettle", 3900), ("honey", 540)]
 
-    /// The bodies that a publisher cycles through. Each begins with a placeholder for the id, see ``DemoMessage``.
+    /// The bodies that a publisher cycles through. Each begins with an id of zeros, which ``DemoMessage`` overwrites at
+    /// each publish.
     func bodies(with flaw: DemoFlaw? = nil) -> [[UInt8]] {
         (0..<Self.variantCount).map { variant in
             let json: String = DemoMessage.blank + "," + jsonMembers(variant: variant, flaw: flaw) + "}"
@@ -19,7 +20,6 @@ enum DemoDocument: Sendable {
         }
     }
 
-    /// The properties of a service's messages.
     static func properties(of service: DemoService) -> BasicProperties {
         BasicProperties(contentType: "application/json", deliveryMode: 2, appID: service.name)
     }

@@ -51,8 +51,8 @@ struct DemoFlow: Sendable {
     /// The flows of the shop. The two queues with a slow or stuck consumer fill up within a minute. The other queues'
     /// limits are high enough to hold the backlog that builds up while a consumer fails over from an unresponsive node.
     ///
-    /// The consumer of a classic queue prefers the queue's home node, because the broker lists a consumer with its
-    /// connection's name only if the consumer is on that node.
+    /// The consumer of a classic queue connects to the queue's home node if it can. On any other node, the broker would
+    /// list the consumer without the name of its connection.
     static let all = [
         DemoFlow(
             queue: "orders.eu", kind: .quorum, home: 1, maxLength: 20_000, exchange: "orders", key: "order.eu.new",
@@ -127,13 +127,15 @@ enum DemoRhythm: Sendable {
     private static let burstSeconds = 5.0
     private static let burstFactor = 8.0
 
-    /// The factor for the rate, `seconds` after the publisher began.
+    /// The factor by which the flow's rate is multiplied, `seconds` after the publisher began.
     func factor(at seconds: Double) -> Double {
         switch self {
-        case .steady: 1
-        case .wave(let period): 1 + Self.waveAmplitude * sin(2 * .pi * seconds / period)
+        case .steady: return 1
+        case .wave(let period): return 1 + Self.waveAmplitude * sin(2 * .pi * seconds / period)
         case .bursts(let period):
-            seconds.truncatingRemainder(dividingBy: period) >= period - Self.burstSeconds ? Self.burstFactor : 1
+            let secondsIntoPeriod = seconds.truncatingRemainder(dividingBy: period)
+            let isInBurst = secondsIntoPeriod >= period - Self.burstSeconds
+            return isInBurst ? Self.burstFactor : 1
         }
     }
 }

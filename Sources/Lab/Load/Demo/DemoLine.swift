@@ -5,7 +5,6 @@ internal import WarrenAMQPClient
 /// A client's connection to the cluster, with failover: it prefers one node, and tries the next if that node fails. The
 /// connection and its channel are reopened until the task is cancelled.
 struct DemoLine: Sendable {
-    /// The addresses of the nodes.
     let uris: [AMQPURI]
     let service: DemoService
     let group: any EventLoopGroup
@@ -16,7 +15,8 @@ struct DemoLine: Sendable {
     /// busy machine would look like a failed node.
     private static let heartbeatSeconds: UInt16 = 3
 
-    /// Uses a channel until it ends. The event loop is the channel's own.
+    /// A client's work on one channel. It receives the channel, the channel's event loop, and an ``Ending`` with which
+    /// it can wait for the channel to end.
     typealias Work = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Void
     /// Like ``Work``, but returns true if no further channel is needed.
     private typealias ChannelUse = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Bool
@@ -63,15 +63,21 @@ struct DemoLine: Sendable {
                 outcome = await runChannels(of: connection, use)
                 await connection.abort()
             }
-            if outcome == .done { return }
-            if outcome == .worked { attempt = 0 }
-            await Self.pause(afterAttempt: attempt)
-            if outcome == .failed { attempt += 1 }
+            switch outcome {
+            case .done:
+                return
+            case .worked:
+                attempt = 0
+                await Self.pause(afterAttempt: attempt)
+            case .failed:
+                await Self.pause(afterAttempt: attempt)
+                attempt += 1
+            }
         }
     }
 
-    /// Passes one new channel after another to `use`, until it returns true, the connection ends or the task is
-    /// cancelled.
+    /// Opens a channel and passes it to `use`. Repeats this until `use` returns true, the connection ends or the task
+    /// is cancelled.
     private func runChannels(
         of connection: ClientConnection, _ use: ChannelUse
     ) async -> Outcome {

@@ -7,9 +7,9 @@ struct DemoMessage: Hashable {
     /// The message's sequence number among the messages of its publisher.
     var number: UInt64
 
-    /// The beginning of a body before its id is written.
+    /// The start of every prebuilt body. ``write(to:)`` replaces its zeros with the id.
     static let blank = #"{"id":"00000000-00-000000000000""#
-    /// The byte offsets of the three fields in ``blank``.
+    /// Where the digits of each part of the id lie in a body, as byte offsets.
     private static let digitRanges = (mark: 7..<15, publisher: 16..<18, number: 19..<31)
     /// The offsets and values of the bytes before and between the digits, which are the same in every message.
     private static let fixedBytes = blank.utf8.dropLast().enumerated().filter { $0.element != UInt8(ascii: "0") }

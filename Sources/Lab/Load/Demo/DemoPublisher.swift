@@ -8,7 +8,7 @@ struct DemoPublisher: Sendable {
     let flow: DemoFlow
     /// The publisher's index in `flow.publishers`.
     let publisher: Int
-    /// Factor for the message rate of the flow.
+    /// The factor by which the flow's messages per second are multiplied.
     let rate: Double
     let ledger: DeliveryAudits
     let beat: DemoBeat
@@ -59,8 +59,8 @@ struct DemoPublisher: Sendable {
         private var bodies: [[UInt8]]
         private let flawedBodies: [DemoFlaw: [[UInt8]]]
         private var pace: DemoPace
-        /// Added to a delivery tag, this gives the message's number. Tags restart on each channel, while the numbers of
-        /// an audited flow continue. Nil until the first publish.
+        /// The difference between a message's number and its delivery tag; nil until the first publish. The two differ
+        /// because tags restart at 1 on each new channel, while the audit's numbers continue.
         private var numberOffset: UInt64?
         private var lastPublishedTag: UInt64 = 0
         /// All publishes up to this delivery tag are settled.
@@ -113,8 +113,8 @@ struct DemoPublisher: Sendable {
             channel.onLoop(atNextMultipleOf: interval) { session.value.tick($0) }
         }
 
-        /// The time between two ticks. Transactions ignore the short interval that is used while the timeline is shown,
-        /// because each commit waits for the disk.
+        /// The time between two ticks. A flow with transactions never uses the quick interval of ``DemoBeat``, because
+        /// each commit waits for the disk.
         private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
         /// Publishes as many of the due messages as the window of unconfirmed publishes and the socket allow, and skips
@@ -127,6 +127,7 @@ struct DemoPublisher: Sendable {
                 lastPublishedTag += 1
                 // The audit numbers the messages. A flow without an audit uses the delivery tag instead.
                 let number = ledger.updateAudit(of: flow.queue) { $0.published(by: publisher) } ?? lastPublishedTag
+                // The first publish on a channel has the delivery tag 1.
                 if numberOffset == nil { numberOffset = number - 1 }
                 send(number, on: channel)
                 if flow.safety == .confirms, timedPublish == nil { timedPublish = (lastPublishedTag, .now) }
@@ -168,8 +169,8 @@ struct DemoPublisher: Sendable {
             }
         }
 
-        /// Called for each `basic.ack` and `basic.nack`. It reports the delay of the timed publish to the beat, makes
-        /// room in the window, and records the outcome in the audit.
+        /// Handles a `basic.ack` or `basic.nack`: frees its publishes' places in the window, and records their outcome
+        /// in the audit. If it answers `timedPublish`, the delay is reported to `beat`, which detects overload.
         private func recordConfirm(_ tag: UInt64, isMultiple: Bool, isAck: Bool) {
             guard let numberOffset else { return }
             if let timedPublish, tag >= timedPublish.tag {
@@ -189,8 +190,8 @@ struct DemoPublisher: Sendable {
             }
         }
 
-        /// The message was returned as unroutable: count it as refused, because the confirm that follows does not mean
-        /// that a queue has it.
+        /// Counts a message that was returned as unroutable as refused. The broker confirms it afterwards, although no
+        /// queue has it.
         private func handleReturn(_ body: UnsafeRawBufferPointer) {
             guard let message = DemoMessage(body), message.mark == mark else { return }
             _ = ledger.updateAudit(of: flow.queue) {
@@ -206,11 +207,11 @@ struct DemoPace {
     private let rhythm: DemoRhythm
     /// The fraction of a message that was left over at the last call.
     private var owedMessages = 0.0
-    /// The time that has been paced so far, which determines the position in the rhythm.
+    /// The time since the first call, without skipped delays and scaled by the slowdown. `rhythm` uses it as its clock.
     private var seconds = 0.0
     private var lastCallTime: UInt64?
 
-    /// The longest delay, in milliseconds, whose missed messages a publisher still sends afterwards.
+    /// After a delay, at most this many milliseconds' worth of missed messages are sent to catch up.
     private static let maxCatchUp = 3 * (DemoBeat.calm / .milliseconds(1))
     /// The range of the random factor for the rate.
     private static let jitter = 0.85...1.15

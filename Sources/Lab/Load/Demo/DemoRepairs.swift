@@ -24,13 +24,14 @@ final class DemoRepairs: Sendable {
         return conversion.queue == flow.queue && .now - conversion.began >= time
     }
 
-    /// Ends the flow's lasting fault. A recurring one, ``DemoFlow/episode``, is not affected.
+    /// Ends the fault in the flow's ``DemoFlow/trouble``. The recurring fault in ``DemoFlow/episode`` is not affected.
     func repair(_ flow: DemoFlow) { _ = repairedQueues.withLock { $0.insert(flow.queue) } }
 
     /// Returns the fault that a flow's consumer has at `now`, or nil if it works normally.
     func trouble(of flow: DemoFlow, at now: ContinuousClock.Instant = .now) -> DemoFlow.Trouble? {
         let minuteInCycle = Int((now - startTime) / .seconds(60)) % Self.episodeCycleMinutes
         if let (minute, trouble) = flow.episode, minuteInCycle == minute { return trouble }
-        return repairedQueues.withLock { $0.contains(flow.queue) } ? nil : flow.trouble
+        let isRepaired = repairedQueues.withLock { $0.contains(flow.queue) }
+        return isRepaired ? nil : flow.trouble
     }
 }

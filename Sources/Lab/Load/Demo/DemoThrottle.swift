@@ -20,8 +20,8 @@ struct DemoThrottle {
     /// The largest slowdown factor. Publishers then still send more than once a second, so the console's diagnosis does
     /// not report them as stopped.
     private static let maxSlowdown = 4
-    /// A period is quiet if its delays are at most this fraction of their limits. The delays then have room to double
-    /// when the traffic does.
+    /// A period is quiet if its delays are at most this fraction of their limits. The traffic can then be doubled
+    /// without exceeding the limits.
     private static let maxLoadToRecover = 0.5
     /// How many slow periods in a row cause a slowdown. Two are not enough, because the loss of a node and its return
     /// can make two periods slow.
@@ -47,8 +47,10 @@ struct DemoThrottle {
         // Until a confirm has arrived, the broker's delay is unknown, so extend the period.
         guard loads[.confirm] != nil, let worstLoad = loads.values.max() else { return }
         loads = [:]
-        slowPeriods = worstLoad > 1 ? slowPeriods + 1 : 0
-        quietPeriods = worstLoad <= Self.maxLoadToRecover ? quietPeriods + 1 : 0
+        let wasLimitExceeded = worstLoad > 1
+        let wasQuiet = worstLoad <= Self.maxLoadToRecover
+        slowPeriods = wasLimitExceeded ? slowPeriods + 1 : 0
+        quietPeriods = wasQuiet ? quietPeriods + 1 : 0
         if slowPeriods >= Self.periodsToSlowDown {
             slowdown = min(slowdown * 2, Self.maxSlowdown)
         } else if quietPeriods == Self.periodsToRecover {

@@ -31,9 +31,9 @@ package struct DemoWorkload: Sendable {
         self.rate = rate
     }
 
-    /// The policies for the demo's queues, which the caller must set before ``run()``. They mirror three classic
-    /// queues, so that crashing the first or second node shows a leader election, a mirror promotion and an unavailable
-    /// queue at the same time.
+    /// The policies that mirror three of the demo's classic queues. The caller must set them before ``run()``. With
+    /// them, one crash of the first or second node shows a leader election, a mirror promotion and an unavailable
+    /// queue.
     package static let policies = [
         PolicyInfo(
             vhost: "/", name: "ha-payments", pattern: "^payments$", appliesTo: "queues",
@@ -43,7 +43,7 @@ package struct DemoWorkload: Sendable {
             definition: ["ha-mode": "all", "ha-sync-mode": "automatic"]),
     ]
 
-    /// What its publishers and consumers have counted since they began.
+    /// How many of the demo's messages were confirmed, lost and duplicated since it began.
     package var counts: ClusterTimeline.Clients {
         let counts = ledger.counts
         return ClusterTimeline.Clients(
@@ -119,10 +119,11 @@ package struct DemoWorkload: Sendable {
                 for service in flow.consumers {
                     let consumer = DemoConsumer(
                         flow: flow, ledger: ledger, repairs: repairs, topology: topology, beat: beat)
-                    // For a conversion, consumers stop later than publishers, so that a full queue drains a little.
+                    // When their queue is converted, consumers pause later than publishers, so that a full queue drains
+                    // a little.
                     tasks.addTask {
-                        await serve(flow, stoppingAfter: .seconds(1)) {
-                            await line(service, topology.group).runRepeatedly(consumer.run)
+                        await runClient(of: flow, pausingForConversionAfter: .seconds(1)) {
+                            await connection(of: service, topology.group).runRepeatedly(consumer.run)
                         }
                     }
                 }
@@ -145,22 +146,22 @@ package struct DemoWorkload: Sendable {
                 for (number, service) in flow.publishers.enumerated() {
                     let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, ledger: ledger, beat: beat)
                     tasks.addTask {
-                        await serve(flow, stoppingAfter: .zero) {
-                            await line(service, group).runRepeatedly(publisher.run)
+                        await runClient(of: flow, pausingForConversionAfter: .zero) {
+                            await connection(of: service, group).runRepeatedly(publisher.run)
                         }
                     }
                 }
             }
-            tasks.addTask { await line(DemoFlow.unroutable.service, group).runRepeatedly(publishUnroutable) }
+            tasks.addTask { await connection(of: DemoFlow.unroutable.service, group).runRepeatedly(publishUnroutable) }
             tasks.addTask { await beat.adapt() }
         }
     }
 
     /// Runs `client`, but stops it `delay` after a conversion of the flow's queue begins, and restarts it when the
     /// conversion ends.
-    private func serve(_ flow: DemoFlow, stoppingAfter delay: Duration, _ client: @escaping @Sendable () async -> Void)
-        async
-    {
+    private func runClient(
+        of flow: DemoFlow, pausingForConversionAfter delay: Duration, _ client: @escaping @Sendable () async -> Void
+    ) async {
         func waitUntil(isConverting: Bool) async {
             while !Task.isCancelled, repairs.isConverting(flow, for: delay) != isConverting {
                 try? await Task.sleep(for: Self.checkInterval)
@@ -176,7 +177,7 @@ package struct DemoWorkload: Sendable {
         }
     }
 
-    private func line(_ service: DemoService, _ group: any EventLoopGroup) -> DemoLine {
+    private func connection(of service: DemoService, _ group: any EventLoopGroup) -> DemoLine {
         DemoLine(uris: uris, service: service, group: group)
     }
 
@@ -200,7 +201,7 @@ package struct DemoWorkload: Sendable {
             }
         }
         defer { ticking.cancel() }
-        // This call changes nothing, but it throws if the channel had already ended, which `ending` would not report.
+        // `ending` does not report a channel that had already ended. This otherwise useless call throws in that case.
         try await channel.call(BasicQos())
         try await ending.wait()
     }

@@ -33,12 +33,11 @@ final class LoadConsumer: Sendable {
         }
     }
 
-    /// Removes the rate limit.
     func liftRate() {
         channel.onLoop { [session] _ in session.value.liftRate() }
     }
 
-    /// Returns the times from publish to delivery. The event loop must still be running.
+    /// Returns the recorded times from publish to delivery. Call this before the connection's event loop shuts down.
     func latency() async -> LatencyRecorder {
         await withCheckedContinuation { continuation in
             channel.onLoop { [session] _ in continuation.resume(returning: session.value.latency) }
@@ -57,8 +56,8 @@ private final class ConsumerTotals: Sendable {
 private final class ConsumerSession {
     /// The shortest wait before the rate limit is checked again.
     private static let minWaitNanoseconds: UInt64 = 500_000
-    /// The longest delay whose missed acks a consumer makes up for afterwards. It is short, because the consume rate is
-    /// an upper limit.
+    /// After a delay, at most this much time's worth of missed acks is sent to catch up. It is short, because the
+    /// consume rate is an upper limit.
     private static let maxCatchUpNanoseconds: UInt64 = 10_000_000
 
     private let plan: LoadPlan
@@ -124,7 +123,7 @@ private final class ConsumerSession {
         let batch = UInt64(plan.ackBatch)
         guard batch > 0 else { return }
         while received - acknowledged >= batch {
-            if limiter != nil, !mayAcknowledge() { return }
+            if limiter != nil, !reserveBatchOrRetryLater() { return }
             acknowledged += batch
             channel.acknowledge(acknowledged, multiple: true)
         }
@@ -132,7 +131,7 @@ private final class ConsumerSession {
 
     /// Returns whether the rate limit allows acknowledging another batch. If so, the batch is counted against the
     /// limit. If not, another attempt is scheduled.
-    private func mayAcknowledge() -> Bool {
+    private func reserveBatchOrRetryLater() -> Bool {
         let time = DispatchTime.now().uptimeNanoseconds
         guard let dueCount = limiter?.due(at: time) else { return true }
         if dueCount > 0 {

@@ -14,8 +14,8 @@ package struct LoadGenerator: Sendable {
     /// The name prefix of the generator's queues.
     package var prefix = "warren.perf."
 
-    /// A generator for one broker. With `serverProcess`, the broker's process id on this machine, it measures the
-    /// broker's CPU time too. It reports progress about once per `progressInterval`.
+    /// Creates a generator for one broker. If the broker runs on this machine, pass its process id as `serverProcess`
+    /// to measure its CPU time too.
     package init(
         uri: AMQPURI, plan: LoadPlan, serverProcess: Int32? = nil, progressInterval: Duration = .seconds(1)
     ) {
@@ -96,7 +96,7 @@ package struct LoadGenerator: Sendable {
         return round
     }
 
-    /// Opens a channel with confirms or transactions, as the plan says.
+    /// Opens a channel, and turns on confirms or transactions if the plan uses them.
     private func openPublishingChannel(on connection: ClientConnection) async throws -> ClientChannel {
         let channel = try await connection.openChannel()
         if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }

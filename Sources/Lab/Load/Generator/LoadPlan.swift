@@ -22,7 +22,8 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     package var ackBatch = 0
     /// Maximum number of unacknowledged deliveries of each consumer; 0 means no limit.
     package var prefetch: UInt16 = 0
-    /// The messages per second that each publisher sends, evenly spaced, or 0 for as fast as the broker accepts them.
+    /// The messages per second that each publisher sends, evenly spaced. With 0 it sends as fast as the broker accepts
+    /// them.
     package var publishRate = 0.0
     /// The most messages per second that each consumer acknowledges while the publishers run, or 0 for no limit.
     package var consumeRate = 0.0

@@ -1,10 +1,8 @@
 /// The progress of a round.
 package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
-    /// The phase of a round.
     package enum Phase: String, Sendable {
         /// Queues and connections are being created.
         case preparing
-        /// The publishers are running.
         case publishing
         /// The generator waits until everything published is confirmed and consumed.
         case draining
@@ -13,9 +11,7 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
     }
 
     package var phase: Phase
-    /// Messages published so far.
     package var published: UInt64 = 0
-    /// Messages consumed so far.
     package var consumed: UInt64 = 0
     /// Messages published per second since the previous report.
     package var publishRate = 0.0

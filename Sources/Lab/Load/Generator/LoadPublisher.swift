@@ -44,7 +44,8 @@ final class LoadPublisher: Sendable {
         }
     }
 
-    /// Returns the times from publish to confirm or commit. The event loop must still be running.
+    /// Returns the recorded times from publish to confirm or commit. Call this before the connection's event loop shuts
+    /// down.
     func latency() async -> LatencyRecorder {
         await withCheckedContinuation { continuation in
             channel.onLoop { [session] _ in continuation.resume(returning: session.value.latency) }
@@ -73,7 +74,7 @@ private final class PublisherSession {
     /// The shortest wait for a message that is not due yet. Above 2000 messages a second, all messages that are due
     /// after one wait are sent together.
     private static let minWaitNanoseconds: UInt64 = 500_000
-    /// The longest delay whose missed messages a publisher still sends afterwards.
+    /// After a delay, at most this much time's worth of missed messages is sent to catch up.
     private static let maxCatchUpNanoseconds: UInt64 = 1_000_000_000
 
     private let plan: LoadPlan
@@ -85,7 +86,7 @@ private final class PublisherSession {
     private var nextTemplate: Int
     private let body: UnsafeMutableRawBufferPointer
     /// The most messages in one burst, given the size of their bodies.
-    private let burst: Int
+    private let burstSize: Int
     private var limiter: RateLimiter?
     private var isStopped = false
     private var isScheduled = false
@@ -97,7 +98,7 @@ private final class PublisherSession {
     /// message in the confirm window.
     private var publishTimes: [UInt64]
     /// The number of publishes in the open transaction.
-    private var openPublishes = 0
+    private var uncommittedCount = 0
     private var transactionBegin: UInt64 = 0
     private var isCommitting = false
     private(set) var latency = LatencyRecorder()
@@ -112,7 +113,8 @@ private final class PublisherSession {
         self.totals = totals
         self.templates = templates
         nextTemplate = first
-        burst = max(1, min(Self.maxBurst, Self.maxBurstBytes / max(plan.bodyBytes, 1)))
+        let messagesWithinByteLimit = Self.maxBurstBytes / max(plan.bodyBytes, 1)
+        burstSize = max(1, min(Self.maxBurst, messagesWithinByteLimit))
         body = .allocate(byteCount: max(plan.bodyBytes, 1), alignment: 8)
         body.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "x"))
         publishTimes = Array(repeating: 0, count: max(plan.confirmWindow, 1))
@@ -159,11 +161,12 @@ private final class PublisherSession {
     /// open transaction and the rate limit allow.
     private func allowance(at now: UInt64) -> Int {
         guard failure == nil, channel.isWritable, !isCommitting else { return 0 }
+        let roomInTransaction = plan.transactionSize - uncommittedCount
         // After the stop, an open transaction is still finished, without a rate limit.
-        if isStopped { return openPublishes == 0 ? 0 : min(burst, plan.transactionSize - openPublishes) }
-        var allowedCount = burst
+        if isStopped { return uncommittedCount == 0 ? 0 : min(burstSize, roomInTransaction) }
+        var allowedCount = burstSize
         if plan.confirmWindow > 0 { allowedCount = min(allowedCount, roomInWindow) }
-        if plan.transactionSize > 0 { allowedCount = min(allowedCount, plan.transactionSize - openPublishes) }
+        if plan.transactionSize > 0 { allowedCount = min(allowedCount, roomInTransaction) }
         if allowedCount > 0, let due = limiter?.due(at: now) { allowedCount = min(allowedCount, due) }
         return allowedCount
     }
@@ -192,19 +195,20 @@ private final class PublisherSession {
         totals.published.store(number, ordering: .relaxed)
         totals.lastEvent.store(now, ordering: .relaxed)
         guard plan.transactionSize > 0 else { return }
-        if openPublishes == 0 { transactionBegin = now }
-        openPublishes += count
-        if openPublishes == plan.transactionSize { commit() }
+        if uncommittedCount == 0 { transactionBegin = now }
+        uncommittedCount += count
+        if uncommittedCount == plan.transactionSize { commit() }
     }
 
     /// Schedules the next call of `publishBurst()`. If the confirm window or the socket is full, or a commit is in
     /// flight, nothing is scheduled, because the next confirm, write or commit reply resumes publishing.
     private func scheduleNextTurn(at now: UInt64) {
         guard !isScheduled, failure == nil, channel.isWritable, !isCommitting else { return }
-        if isStopped, openPublishes == 0 { return }
+        if isStopped, uncommittedCount == 0 { return }
         if plan.confirmWindow > 0, roomInWindow == 0 { return }
         isScheduled = true
         let rateLimitWait = limiter?.wait(at: now) ?? 0
+        // After the stop, only an open transaction remains, and it is finished without the rate limit.
         let wait = isStopped ? 0 : rateLimitWait
         let turn: () -> Void = { [weak self] in
             guard let self else { return }
@@ -232,7 +236,7 @@ private final class PublisherSession {
             case .success:
                 let now = DispatchTime.now().uptimeNanoseconds
                 latency.record(nanoseconds: now - transactionBegin)
-                openPublishes = 0
+                uncommittedCount = 0
                 isCommitting = false
                 totals.confirmed.add(UInt64(plan.transactionSize), ordering: .relaxed)
                 totals.lastEvent.store(now, ordering: .relaxed)

@@ -47,8 +47,8 @@ struct LoadQueues {
         }
     }
 
-    /// The queues that one consumer reads. The distribution is even: all queues have the same number of consumers, and
-    /// all consumers have the same number of queues, give or take one.
+    /// The queues that the consumer with the index `consumer` reads, out of `consumers` consumers in all. Queues and
+    /// consumers are paired round-robin, so the load is spread evenly.
     func names(ofConsumer consumer: Int, of consumers: Int) -> [String] {
         if consumers >= names.count { return [names[consumer % names.count]] }
         return stride(from: consumer, to: names.count, by: consumers).map { names[$0] }

@@ -5,19 +5,17 @@ package struct LoadReport: Hashable, Sendable, Codable {
     package var broker: String
     /// Product and version, as reported by the broker.
     package var product: String
-    /// Messages published.
     package var published: UInt64
     /// The number of messages that were confirmed or committed; 0 if the plan uses neither confirms nor transactions.
     package var confirmed: UInt64
     /// Messages refused by `basic.nack`.
     package var refused: UInt64
-    /// Messages consumed.
     package var consumed: UInt64
     /// The seconds from the first publish to the last publish, confirm or delivery.
     package var seconds: Double
-    /// The overall rate in messages per second: the consumed messages (or the published ones, if none were consumed)
-    /// divided by `seconds`. If the plan limits the consume rate, this equals `consumeRate` instead, because the
-    /// backlog that remains after publishing ends is consumed without the limit.
+    /// The overall rate in messages per second: `consumed` divided by `seconds`, or `published` if nothing was
+    /// consumed. If the plan limits the consume rate, this is `consumeRate` instead. That leaves out the final backlog,
+    /// which is consumed without the limit.
     package private(set) var rate: Double
     /// The throughput of message bodies at `rate`, in megabytes (10^6 bytes) per second.
     package private(set) var megabytesPerSecond: Double
@@ -35,9 +33,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
 
     /// Percentiles in microseconds.
     package struct Latency: Hashable, Sendable, Codable {
-        /// The 50th percentile.
         package var median: Double
-        /// The 99th percentile.
         package var p99: Double
         /// The 99.9th percentile.
         package var p999: Double
@@ -90,12 +86,11 @@ package struct LoadReport: Hashable, Sendable, Codable {
     }
 
     private static func row(for round: LoadReport, baselineRate: Double) -> [String] {
-        [
-            round.broker, round.product, String(Int(round.rate)),
-            baselineRate > 0 ? decimal(round.rate / baselineRate) : "–",
-            decimal(round.megabytesPerSecond),
-            round.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(round.confirmLatency),
-            latency(round.deliveryLatency),
+        let ratio = baselineRate > 0 ? decimal(round.rate / baselineRate) : "–"
+        let cpuPerMessage = round.serverMicrosecondsPerMessage.map(decimal) ?? "–"
+        return [
+            round.broker, round.product, String(Int(round.rate)), ratio, decimal(round.megabytesPerSecond),
+            cpuPerMessage, latency(round.confirmLatency), latency(round.deliveryLatency),
         ]
     }
 

@@ -70,7 +70,8 @@ struct LoadRound {
     {
         let end = begin + UInt64(plan.seconds * 1e9)
         while DispatchTime.now().uptimeNanoseconds < end {
-            let timeLeft = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
+            let now = DispatchTime.now().uptimeNanoseconds
+            let timeLeft = Duration.nanoseconds(Int64(now < end ? end - now : 0))
             try await Task.sleep(for: min(timeLeft, interval))
             progress()
             try checkFailures()

@@ -5,9 +5,9 @@
 struct RateLimiter {
     /// Nanoseconds from one message to the next.
     private let interval: Double
-    /// The longest delay, in nanoseconds, whose missed messages are still made up for afterwards.
+    /// After a delay, at most this many nanoseconds' worth of missed messages become due.
     private let maxCatchUp: Double
-    /// When the next message is due, nanoseconds on the clock that is passed to `due(at:)`.
+    /// When the next message is due, in nanoseconds.
     private var nextDueTime: Double
 
     /// Creates a limiter for `rate` messages per second. The first message is due at `begin`, in nanoseconds.
