@@ -1,8 +1,8 @@
 package import WarrenManagementModel
 
 /// A probe that measures outages as clients experience them. It publishes numbered messages through each node into
-/// small queues of its own, and consumes them. This is a protocol because the monitor has no AMQP client, so the
-/// monitor's caller provides the implementation.
+/// small queues of its own, and consumes them. The `Monitor` module has no AMQP client, so it is given the probe
+/// through this protocol.
 package protocol ConfirmProbing: Sendable {
     /// Runs until the task is cancelled, and then deletes its queues. The last report says that it has ended.
     ///
@@ -17,7 +17,7 @@ package protocol ConfirmProbing: Sendable {
 package struct ProbeReading: Hashable, Sendable, Codable {
     /// The prefix of the names of all probes.
     package static let prefix = "warren.probe."
-    /// The time between two messages from one node to one queue.
+    /// How often the probe publishes a message through each node to each of its queues.
     package static let interval = Duration.milliseconds(100)
     /// The `x-expires` of the probe's queues, so that the broker deletes them if the probe's process is killed.
     package static let expiry = Duration.seconds(300)
@@ -39,8 +39,8 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     package struct Line: Hashable, Sendable, Codable {
         /// The name of the queue or the node. If a node's name is not known, this is its AMQP address.
         package var name: String
-        /// The outages, oldest first. A node has an outage while at least one queue confirms nothing through that node.
-        /// A queue has an outage while it confirms nothing through any of the nodes.
+        /// The outages, oldest first. A node has an outage while publishes through it to at least one queue go
+        /// unconfirmed. A queue has an outage while publishes to it go unconfirmed through every node.
         package var outages: [Outage]
         /// Why the probe has no connection to a node.
         package var trouble: String?
@@ -62,9 +62,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     package var nodes: [Line] = []
     /// The measurements for each of the probe's queues. There is one queue for each node, in the order of `nodes`.
     package var queues: [Line] = []
-    /// Messages that were confirmed.
     package var confirmed = 0
-    /// The number of confirmed messages that have not arrived, even after ten seconds without an outage on any node.
+    /// The number of confirmed messages that are still undelivered ten seconds after their confirm, and ten seconds
+    /// after the last outage.
     package var lost = 0
     /// Confirmed messages that are overdue but may still arrive, because an unavailable node may hold them.
     package var awaited = 0

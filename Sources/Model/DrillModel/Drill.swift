@@ -1,23 +1,17 @@
-/// An experiment that proves or refutes one claim about a broker's reliability. The module `Drills` runs drills. The
-/// audit and the console only refer to them by this type.
+/// An experiment that proves or refutes one claim about a broker's reliability. This type only names a drill, for the
+/// audit and the console; the `Drills` module runs it.
 package enum Drill: String, CaseIterable, Sendable, Codable {
-    /// `tx.commit` and `tx.rollback`.
     case transactions
-    /// Publisher confirms.
     case confirms
     /// Durable exchanges and queues, and persistent messages.
     case durability
-    /// Consumer acknowledgements.
     case acks
-    /// `basic.qos`.
     case prefetch
     /// Classic queues in a cluster.
     case cluster
-    /// Mirrored classic queues.
     case mirrored
-    /// Quorum queues.
     case quorum
-    /// All mechanisms together.
+    /// Tests confirms, quorum queues and consumer acks together, while nodes and clients crash at random.
     case endToEnd = "end-to-end"
 
     /// What the drill puts to the test, in one sentence.

@@ -23,16 +23,15 @@ package struct DrillReport: Hashable, Sendable, Codable {
 
     /// One experiment of a drill.
     package struct Check: Hashable, Sendable, Codable {
-        /// The claim that the experiment tests.
         package var claim: String
-        /// A description of the experiment's steps; empty if it was skipped. While `verdict` is nil, some of the steps
-        /// have not been done.
+        /// A description of the experiment's steps, in the past tense; empty if it was skipped. It is set at the start,
+        /// so while `verdict` is nil it includes steps that are still to come.
         package var did: String
         /// Whether this is the drill's main experiment. If it is skipped, the drill's claim remains untested.
         package var isMain: Bool
         /// What the experiment observed, or why it was skipped.
         package var saw = ""
-        /// Its verdict; nil while it runs.
+        /// Nil while the experiment is still running.
         package var verdict: Verdict?
         /// The numbers that appear in `saw` and `table`, by name, for use in scripts.
         package var figures: [String: Double] = [:]
@@ -51,12 +50,10 @@ package struct DrillReport: Hashable, Sendable, Codable {
     package struct Table: Hashable, Sendable, Codable {
         /// The titles of the columns.
         package var heads: [String]
-        /// The cells, row by row.
         package var rows: [[String]]
         /// The length of the bar drawn for each row, in any unit; empty if there is no chart.
         package var bars: [Double]
 
-        /// A table, by default without a chart.
         package init(_ heads: [String], rows: [[String]] = [], bars: [Double] = []) {
             self.heads = heads
             self.rows = rows
@@ -67,13 +64,12 @@ package struct DrillReport: Hashable, Sendable, Codable {
     package let drill: Drill
     /// The broker that the drill ran on, such as "RabbitMQ 4.3.6, 3 nodes".
     package var broker = ""
-    /// Its experiments so far.
     package var checks: [Check] = []
     /// What went wrong outside the experiments, such as a queue that could not be deleted.
     package var problems: [String] = []
-    /// How long it has taken so far, in seconds.
+    /// How long the drill has been running, in seconds.
     package var seconds = 0.0
-    /// The worst verdict of its experiments; nil while it runs.
+    /// The worst verdict of the drill's experiments; nil while the drill is running.
     package private(set) var verdict: Verdict?
 
     /// Creates the report of a drill that has not run any experiment yet.

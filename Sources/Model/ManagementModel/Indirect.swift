@@ -1,7 +1,7 @@
 /// Keeps a large value on the heap, so that its owner is cheap to copy. The value itself is copied only on write.
 ///
-/// It also shortens the build: for each type that holds a large structure, the compiler writes code to copy all its
-/// fields.
+/// It also shortens the build, because the compiler otherwise generates code to copy all fields of the large value in
+/// every type that holds one.
 @propertyWrapper
 @usableFromInline package struct Indirect<Value: Sendable>: Sendable {
     /// The heap storage. Skipping the `Sendable` and exclusivity checks is safe, because a box is mutated only while it
@@ -14,7 +14,6 @@
 
     @usableFromInline var box: Box
 
-    /// Moves a value to the heap.
     @inlinable package init(wrappedValue: Value) { box = Box(wrappedValue) }
 
     /// The stored value. Changing it does not affect earlier copies.

@@ -55,7 +55,8 @@ extension FieldValue {
     package var seconds: Int? {
         let number =
             if case .timestamp(let timestamp) = self { Int(clamping: timestamp) } else { integer.map(Int.init) }
-        return number.flatMap { (0..<Self.maxPlausibleSeconds).contains($0) ? $0 : nil }
+        guard let number, (0..<Self.maxPlausibleSeconds).contains(number) else { return nil }
+        return number
     }
 
     fileprivate init(_ json: JSONValue) {

@@ -15,14 +15,14 @@ package struct MessageFailure: Hashable, Sendable {
         case routed
     }
 
-    /// The reason of a message that a framework has moved to an error queue.
+    /// The ``reason`` for a message that an application framework, rather than the broker, has moved to an error queue.
     static let frameworkReason = "failed"
 
     /// One of ``MessageSelection/reasons``.
     package var reason: String?
     /// Where it failed. There is at least one origin, and more if several frameworks have left their headers.
     package var origins: [Origin]
-    /// The exchange through which it had reached its origin; nil if that was not recorded.
+    /// The exchange that delivered the message to the queue in which it failed; nil if that was not recorded.
     package var exchange: String?
     /// The routing key first, and then those of `CC`; empty if they were not recorded.
     package var keys: [RoutingKey] = []
@@ -98,7 +98,8 @@ extension ReadMessage {
     private func failure(at death: Death) -> MessageFailure {
         let queue = death.queue ?? ""
         let origin = workQueue(for: queue)
-        // Omit the exchange and keys of a scheduled task, because they lead to the scheduling queue, not to the origin.
+        // If the message died in a framework's queue for scheduled tasks, its origin is the work queue behind that one.
+        // The recorded exchange and keys would lead to the wrong queue, so omit them.
         guard origin == queue else { return MessageFailure(reason: death.reason, origins: [.queue(origin)]) }
         return MessageFailure(
             reason: death.reason, origins: [.queue(queue)], exchange: death.exchange, keys: death.keys)
@@ -126,7 +127,8 @@ extension ReadMessage {
             case .address(let field)?:
                 // An unparsable address is used as the name. It matches no queue, so the message is not sent back.
                 if let address = text(in: field) {
-                    failure.origins.append(.queue(atAddress: address) ?? .queue(address))
+                    let parsedOrigin = MessageFailure.Origin.queue(atAddress: address)
+                    failure.origins.append(parsedOrigin ?? .queue(address))
                 }
             case .route(let exchange, let key)?:
                 guard let exchangeName = text(in: exchange) else { continue }
@@ -161,8 +163,8 @@ extension ReadMessage {
 
     private static func firstLine(of text: String) -> String {
         let line = text.prefix { !$0.isNewline }
-        // Rebus starts its error with a count and a time. Drop them, because they would put each message into a group
-        // of its own.
+        // The Rebus framework begins its error text with a count and a time. Keep only the part from the exception's
+        // type on, so that messages with the same exception can be grouped.
         guard line.contains(" unhandled exception"), let type = line.firstRange(of: /[\w.]+Exception:/) else {
             return String(line)
         }
@@ -179,8 +181,8 @@ extension ReadMessage {
 }
 
 extension MessageFailure.Origin {
-    /// Reads `rabbitmq://host/vhost/name` or `rabbitmq://host/name`. The name is that of the endpoint's exchange, and
-    /// also of its queue unless the parameter `queue` names another.
+    /// Parses a MassTransit address, `rabbitmq://host/vhost/name` or `rabbitmq://host/name`, into the queue that it
+    /// refers to. That queue is `name`, unless the URL's `queue` parameter names another.
     fileprivate static func queue(atAddress address: String) -> Self? {
         guard let url = URLComponents(string: address) else { return nil }
         let path = url.percentEncodedPath.split(separator: "/").compactMap { String($0).removingPercentEncoding }

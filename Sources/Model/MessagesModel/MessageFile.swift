@@ -3,7 +3,7 @@ package import Foundation
 
 /// Why a file of messages cannot be read or written: what, where, and what to do.
 package struct MessageFileError: Error, Hashable, CustomStringConvertible {
-    /// A sentence without its full stop.
+    /// The error text, which does not end with a full stop.
     package let description: String
 
     package init(_ description: String) { self.description = description }
@@ -67,10 +67,12 @@ package final class MessageFileReader: @unchecked Sendable {
         var allBytesRead = Checksum()
         var wholeLines = Checksum()
         while allBytesRead.bytes < limit {
-            let count = pread(
-                descriptor, &chunk, min(chunk.count, limit - allBytesRead.bytes), off_t(allBytesRead.bytes))
+            let wantedCount = min(chunk.count, limit - allBytesRead.bytes)
+            let count = pread(descriptor, &chunk, wantedCount, off_t(allBytesRead.bytes))
             guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
             if count == 0 { break }
+            // Extend the running CRC twice: up to the chunk's last newline for the result, and over the whole chunk
+            // for the next round.
             if let lastNewline = chunk[..<count].lastIndex(of: newline) {
                 wholeLines = Checksum(
                     bytes: allBytesRead.bytes + lastNewline + 1,
@@ -162,7 +164,6 @@ package final class MessageFileWriter: @unchecked Sendable {
     /// How many bytes are copied at a time from one file to another.
     private static let copyChunkBytes = 16 << 20
 
-    /// The file that it appends to.
     package let path: String
     private var descriptor: Int32
     private let encoder = JSONEncoder()
@@ -178,7 +179,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         self.path = path
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let existed = access(path, F_OK) == 0
-        descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | (mayExist ? 0 : O_EXCL), 0o600)
+        let exclusiveFlag: Int32 = mayExist ? 0 : O_EXCL
+        descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | exclusiveFlag, 0o600)
         guard descriptor >= 0 else {
             throw errno == EEXIST ? MessageFileError("\(path) exists; choose a new name") : .init(cannot: "write", path)
         }
@@ -188,8 +190,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         isNew = !existed
         if existed {
             try repairLastLine()
-            // Update the modification time. Even if this save adds nothing, the next restore must see that the file was
-            // used for another save (`RestoreNotes`).
+            // Update the modification time, even if this save adds nothing. `RestoreNotes` relies on it to notice that
+            // the file has been saved to again.
             guard futimens(descriptor, nil) == 0 else { throw MessageFileError(cannot: "write", path) }
         }
         // Sync the directory too. Otherwise a power failure could lose the file's directory entry.
@@ -347,7 +349,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         defer { unlink(replacement.path) }
         var batch = Data()
         while let (text, _) = try reader.nextLine() {
-            if positions.contains(reader.line - 1) { batch += text + [newline] }
+            let position = reader.line - 1
+            if positions.contains(position) { batch += text + [newline] }
             if batch.count > Self.copyChunkBytes {
                 try replacement.write(batch)
                 batch = Data()

@@ -6,14 +6,13 @@ package struct MoveOrder: Hashable, Sendable {
     package enum Source: Hashable, Sendable {
         /// The queue ``MoveOrder/from``.
         case queue
-        /// Messages that were read earlier, such as those in the message browser. They are removed from their queue
-        /// only if the mover itself holds them unacknowledged.
+        /// Messages that were read earlier, such as those in the message browser. The originals are removed from their
+        /// queue only if the object that carries out the move still holds them unacknowledged.
         case listed([ReadMessage])
         /// A file of saved messages, which stays as it is.
         case file(RestoreFile)
     }
 
-    /// Where messages go.
     package enum Target: Hashable, Sendable {
         /// The queue with this name. ``MoveRouter`` publishes each message so that it reaches no other queue.
         case queue(String)
@@ -23,15 +22,13 @@ package struct MoveOrder: Hashable, Sendable {
         case origin
         /// The end of the file with this path. A message counts as confirmed once the file is synced.
         case file(String)
-        /// The messages are deleted; with ``MoveOrder/keeps`` they are only looked at.
+        /// The messages are deleted. If ``MoveOrder/keeps`` is true, they are only read and then requeued.
         case nowhere
     }
 
     /// The queue that the messages are taken from, or were originally in. The target is in the same vhost.
     package var from: QueueID
-    /// Where the messages are now.
     package var source: Source
-    /// Where the messages go.
     package var target: Target
     /// The maximum number of messages to move; ``all`` moves until the queue is empty.
     package var count: Int
@@ -46,16 +43,17 @@ package struct MoveOrder: Hashable, Sendable {
     /// Whether to move messages whose headers show that they were published over another protocol, such as MQTT, even
     /// if the user was not warned that they lose fields.
     package var allowsConversion = false
-    /// How many unread messages to take from the queue after the listed ones, with the same target and selection. This
-    /// applies only if the listed messages are held.
+    /// For a ``Source/listed(_:)`` source whose messages are held unacknowledged: how many more messages to take from
+    /// their queue afterwards, with the same target and selection.
     package var remainder = 0
 
-    /// Whether the user has seen where each listed message goes. If not, the user has only been warned about the queues
-    /// that the messages probably came from (``MovePlan/expectedOrigins``).
+    /// Whether the user was shown the destination of each listed message before confirming. If not, the user was only
+    /// warned about the queues that the messages probably came from (``MovePlan/expectedOrigins``).
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
     package var conversionLeg: Conversion.Leg?
-    /// Whether a conversion may give messages another exchange or key, even if their retries then miss the queue.
+    /// Whether a conversion may change a message's exchange or routing key. A consumer that retries such a message by
+    /// republishing it with those may then no longer reach the queue.
     package var allowsReaddressing = false
 
     /// Creates an order. Without a selection it moves every message.
@@ -93,7 +91,8 @@ package struct MoveOrder: Hashable, Sendable {
     /// is killed, up to this many may exist in both places.
     package static let window = 1_000
 
-    /// Whether some messages are held unacknowledged and requeued at the end, which changes their order.
+    /// Whether the order leaves some messages in the queue, because it copies or has a selection. These are held
+    /// unacknowledged and requeued at the end, which can change their order.
     package var holdsMessages: Bool {
         guard source == .queue else { return false }
         return keeps || !selection.isEmpty
@@ -110,23 +109,26 @@ package struct MoveOrder: Hashable, Sendable {
         var order = self
         let selectedMessages = Array(held.filter(selection.matches).prefix(count))
         order.source = .listed(selectedMessages)
-        order.remainder = keeps ? 0 : min(waiting, count - selectedMessages.count)
+        let isCopy = keeps
+        let shortfall = count - selectedMessages.count
+        order.remainder = isCopy ? 0 : min(waiting, shortfall)
         order.count = selectedMessages.count + order.remainder
         return order
     }
 
-    /// The order that reads and holds messages, so that the user can review them before this order is carried out. With
-    /// a selection it reads as many as can be held, because any of them might match.
+    /// A preliminary order that only reads and holds messages, so that the user can review them before this order is
+    /// carried out. With a selection it reads as many as can be held, because any of them might match.
     package var look: MoveOrder {
         let limit = HoldStatus.maxMessages
-        return .look(at: from, count: selection.isEmpty ? min(count, limit) : limit, safetyCopies: safetyCopies)
+        let countToRead = selection.isEmpty ? min(count, limit) : limit
+        return .look(at: from, count: countToRead, safetyCopies: safetyCopies)
     }
 
     /// Whether the order only reads messages and puts them back.
     package var isLook: Bool { target == .nowhere && keeps }
 
-    /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail. Listed messages are in
-    /// the queue if they have a delivery tag.
+    /// Whether the messages are still in the queue ``from``, rather than read from a file or a stream, or copied from
+    /// an exchange. Listed messages are still in the queue if they have a delivery tag.
     var takesFromQueue: Bool { source == .queue || remainder > 0 || listed.first?.tag != nil }
 
     /// Whether the messages come from a file.
@@ -170,9 +172,11 @@ package struct MessagesAtRisk: Hashable, Sendable {
     package var count: Int
     /// The path of the safety copy that contains the messages; nil if no copy was kept.
     package var path: String?
-    /// Whether some were put back into their queue, and may be gone already. The others wait at the target.
+    /// True if some of the messages were requeued in their source, which may have dropped them already. False if they
+    /// are all at the target, which may drop them later.
     package var wereReturned: Bool
-    /// Why the copy could not be written, or why the messages that survived could not be removed from it.
+    /// Why the safety copy could not be written, or why the messages that turned out to be safe could not be removed
+    /// from it.
     package var problem: String?
 
     package init(count: Int, path: String?, wereReturned: Bool) {
@@ -213,8 +217,8 @@ package struct MoveTally: Hashable, Sendable {
     /// Messages that may be in both places, because a connection ended before the broker had confirmed the copy or
     /// stored the ack of the original.
     package var unsure = 0
-    /// The messages that the broker could drop: one entry for each safety copy, and entries for messages without a
-    /// copy.
+    /// The messages that the broker could drop, with a separate entry for each file that holds a safety copy. Messages
+    /// without a copy have entries too.
     package var atRisk: [MessagesAtRisk] = []
     /// Whether ``moved`` is only an estimate. This is the case if a shovel moves the messages, because the shovel's
     /// count is seconds old.

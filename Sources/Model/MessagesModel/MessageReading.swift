@@ -15,14 +15,14 @@ package protocol MessageSource: Sendable {
     /// - Throws: The reason why reading has ended, once all remaining messages have been returned.
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage]
 
-    /// The state of a tail; nil for any other reading.
+    /// The progress of copying an exchange's messages (a "tail"); nil if this source reads anything else.
     var tail: TailStatus? { get }
 
     /// The state of the messages that are held from a queue; nil for a tail and a stream. A source that holds messages
     /// also conforms to ``MessageMoving``, which is how they are moved.
     var hold: HoldStatus? { get }
 
-    /// How far a file was searched; nil for any other reading.
+    /// How far the file has been searched; nil if this source does not read a file.
     var search: SearchStatus? { get }
 
     /// Ends the reading. Afterwards a tail's queue and bindings are gone, and held messages are back in their queue.
@@ -75,13 +75,12 @@ package enum StreamStart: Hashable, Sendable {
     case ago(Int)
 }
 
-/// An order to tail an exchange.
 package struct TailOrder: Hashable, Sendable {
     package var exchange: ObjectID
     /// A routing key, or a pattern for a topic exchange, by which the broker selects messages; empty selects all.
     package var key: String
-    /// Whether the tail also gets messages that reach no queue. Then the broker counts them as routed, and no longer
-    /// returns them to their publishers.
+    /// Whether the tail also gets messages that would otherwise reach no queue. The broker then counts them as routed,
+    /// and no longer returns them to their publishers.
     package var takesUnroutable: Bool
     /// The maximum number of messages that the broker sends per second; within ``rates``.
     package var rate: Int
@@ -107,9 +106,8 @@ package struct TailOrder: Hashable, Sendable {
     package var backlog: Int { rate * Self.maxLagSeconds }
 }
 
-/// What a running tail gets, and what it misses.
+/// The state of a running tail, which copies an exchange's messages through a temporary queue that may overflow.
 package struct TailStatus: Hashable, Sendable {
-    /// The tail's current bindings.
     package var plan: TailPlan
     /// The number of messages that wait in the tail's queue.
     package var waiting = 0
@@ -118,11 +116,10 @@ package struct TailStatus: Hashable, Sendable {
     /// Whether its queue was ever seen full. The broker then drops copies, even if its statistics do not count them.
     package var wasFull = false
 
-    /// The status before the first message.
     package init(plan: TailPlan) { self.plan = plan }
 }
 
-/// What the reader of a queue holds. Those messages are unacknowledged, so no consumer gets them.
+/// The progress of reading the first messages of a queue. They are held unacknowledged, so no consumer gets them.
 package struct HoldStatus: Hashable, Sendable {
     /// The maximum number of messages that a reader or a move holds at once.
     package static let maxMessages = 10_000
@@ -133,23 +130,20 @@ package struct HoldStatus: Hashable, Sendable {
 
     /// The messages that Warren has received and not acknowledged, so that no other consumer gets them.
     package var held = 0
-    /// The messages that are not shown yet: those that were ready at the last check of the queue, plus those that are
-    /// held but did not fit into ``maxBytes``.
+    /// The number of messages that the browser does not show: those that were still ready when the queue was last
+    /// checked, plus those that are held but exceeded ``maxBytes``.
     package var waiting = 0
-    /// Whether more are being read.
     package var isReading = true
     /// Whether requeueing a held message can make the broker drop or dead-letter it (``MovePlan/isHarmedByReturn``).
     package var isHarmedByReturn = false
     /// The messages that may have been dropped. It is set when the reading is closed.
     package var atRisk: MessagesAtRisk?
 
-    /// The status before the first message.
     package init() {}
 }
 
 /// The progress of a search in a file.
 package struct SearchStatus: Hashable, Sendable {
-    /// The messages that were looked at.
     package var searched = 0
     /// The fraction of the file that has been read, from 0 to 1.
     package var share = 0.0

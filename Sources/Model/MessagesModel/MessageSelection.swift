@@ -18,7 +18,6 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// Why a text is not a valid selection.
     package struct Problem: Error, Hashable, Sendable {
-        /// One sentence.
         package let text: String
     }
 
@@ -26,7 +25,7 @@ package struct MessageSelection: Hashable, Sendable {
     /// Exchanges"), plus one for messages that a framework has moved to an error queue.
     package static let reasons = ["rejected", "expired", "maxlen", "delivery_limit", MessageFailure.frameworkReason]
 
-    /// The conditions in brief, for a form and for the command line.
+    /// A short explanation of the filter syntax, which is shown in forms and in `--help`.
     package static let hint =
         "All terms must match: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
         + "error=\"card declined\", or any text. !word excludes."
@@ -105,11 +104,12 @@ package struct MessageSelection: Hashable, Sendable {
             guard let age else { return false }
             return age < seconds
         case .text(let text):
-            return contains(text, in: UnpackedBody(message)?.bytes ?? message.body)
-                || contains(text, in: message.key)
-                || (message.properties.headers?.pairs ?? []).contains { pair in
-                    if case .bytes(let bytes) = pair.value { contains(text, in: bytes) } else { false }
-                }
+            let body = UnpackedBody(message)?.bytes ?? message.body
+            if contains(text, in: body) || contains(text, in: message.key) { return true }
+            let headers = message.properties.headers?.pairs ?? []
+            return headers.contains { header in
+                if case .bytes(let bytes) = header.value { contains(text, in: bytes) } else { false }
+            }
         }
     }
 

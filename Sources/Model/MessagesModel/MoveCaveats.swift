@@ -2,9 +2,9 @@ import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
-/// What the user must know about messages that have arrived at their target.
+/// Warnings about messages that did reach their target, such as a changed routing key or a possible extra copy.
 package struct MoveCaveats: Hashable, Sendable {
-    /// How many messages were published with each kind of change; see ``Placement``.
+    /// These four count the messages whose exchange, routing key or later routes changed when they were published.
     private var withoutPermission = 0
     private var withoutRetryRoute = 0
     private var withNewKey = 0
@@ -34,6 +34,7 @@ package struct MoveCaveats: Hashable, Sendable {
         withNewKey += other.withNewKey
         withNewDeadLetterRoute += other.withNewDeadLetterRoute
         sharedTargets.formUnion(other.sharedTargets)
+        // If either set is unknown (nil), so is their union.
         lateSubscribers = both(lateSubscribers, other.lateSubscribers).map { $0.union($1) }
     }
 

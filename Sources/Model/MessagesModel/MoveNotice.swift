@@ -4,7 +4,8 @@ import WarrenTopology
 
 /// What the user is told before an order is carried out, in whole sentences.
 package struct MoveNotice: Hashable, Sendable {
-    /// Where listed messages are sent back to, the largest count first: "7 to billing".
+    /// For an order that sends messages back to where they failed: how many go to each queue, such as "7 to billing".
+    /// The largest count is first.
     package private(set) var destinations: [String] = []
     /// What may be lost, delayed, changed or duplicated. An order on safe queues has none.
     package private(set) var warnings: [String] = []
@@ -14,7 +15,8 @@ package struct MoveNotice: Hashable, Sendable {
     package private(set) var details: [String] = []
     /// Whether the broker may drop messages of which no copy is kept.
     package private(set) var risksLoss = false
-    /// Whether a warning is about messages that a safety copy protects.
+    /// Whether the broker could drop messages because of this order, so that they should first be saved to a safety
+    /// copy.
     package private(set) var needsSafetyCopy = false
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
@@ -73,7 +75,7 @@ package struct MoveNotice: Hashable, Sendable {
     package static let onlyQuestion =
         "There is no second question once the messages are read, because putting them back could drop them."
 
-    /// All sentences, the most important first.
+    /// The text to show the user, with the most important sentences first.
     package var lines: [String] { destinations + warnings + details }
 
     // MARK: The source
@@ -81,8 +83,8 @@ package struct MoveNotice: Hashable, Sendable {
     /// Warns of each way in which the source queue could dead-letter or drop a message that is delivered and then
     /// requeued. If a message could be lost altogether, this sets ``needsSafetyCopy``.
     private mutating func describeSource(_ source: QueueBehaviour, _ order: MoveOrder) {
-        // `heldSince` is the delivery time of a held message, or nil if none is held. The exact time does not matter
-        // for the notice, so 0 stands in for it.
+        // The hazards of holding a message are reported only if its delivery time is given. The actual time does not
+        // affect the sentences, so pass 0 if messages are held.
         let heldSince = order.holdsMessages ? 0 : nil
         let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
         needsSafetyCopy = !losses.isEmpty
@@ -97,7 +99,7 @@ package struct MoveNotice: Hashable, Sendable {
                 }
             let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
             let appliesOnlyOnFailure = !order.holdsMessages && hazard.deadLetters
-            warnings.append(appliesOnlyOnFailure ? Self.onFailure + sentence : sentence)
+            warnings.append(appliesOnlyOnFailure ? Self.earlyStopPrefix + sentence : sentence)
         }
         if order.holdsMessages { describePuttingBack(into: source) }
     }
@@ -112,7 +114,7 @@ package struct MoveNotice: Hashable, Sendable {
         details.append("Messages that are put back are marked as redelivered, and \(effectOnOrder).")
     }
 
-    private static let onFailure = "If this stops early, messages are put back. "
+    private static let earlyStopPrefix = "If this stops early, messages are put back. "
 
     // MARK: The target
 
@@ -133,7 +135,8 @@ package struct MoveNotice: Hashable, Sendable {
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
             // After a copy or a restore the original still exists, so only a move needs a safety copy.
-            if !order.keeps, !order.isRestore { needsSafetyCopy = true }
+            let isCopy = order.keeps
+            if !isCopy, !order.isRestore { needsSafetyCopy = true }
         }
     }
 
@@ -189,9 +192,9 @@ package struct MoveNotice: Hashable, Sendable {
         var byStayReason: [StayReason: Int] = [:]
         var newExchangeCount = 0
         var newKeyCount = 0
-        /// The messages whose dead letters would reach other or additional queues afterwards.
+        /// The messages that, if dead-lettered after the move, would reach other or more queues than before.
         var redirectedCount = 0
-        /// The messages whose dead letters would reach no queue afterwards.
+        /// The messages that, if dead-lettered after the move, would reach no queue.
         var droppedCount = 0
         var lostRetryRouteCount = 0
 
@@ -243,8 +246,10 @@ package struct MoveNotice: Hashable, Sendable {
     /// so this uses only the topology and the settings of the possible target queues.
     private mutating func describeUnread(_ plan: MovePlan) {
         let order = plan.order
-        if order.remainder > 0 {
-            destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
+        let unreadCountAfterListed = order.remainder
+        if unreadCountAfterListed > 0 {
+            destinations.append(
+                "and up to \(unreadCountAfterListed.grouped) more, not read yet, each to its own origin")
             let fate = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
             details.append("Unread messages that could be dropped at their origin \(fate).")
         }
@@ -280,8 +285,8 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
-    /// Adds the origins that the topology suggests for messages that have not been read, with warnings about those
-    /// queues.
+    /// For an order that sends unread messages back: names the queues that dead-letter to the source, which are their
+    /// likely origins, and warns if those queues could drop them.
     private mutating func describeOrigins(_ plan: MovePlan) {
         guard let topology = plan.target else { return }
         let order = plan.order
@@ -291,7 +296,8 @@ package struct MoveNotice: Hashable, Sendable {
         let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
         destinations = ["Expected: \(count) to \(Figures.some(names)), whose dead letters reach this queue."]
         recordDroppingTargets(of: origins, plan)
-        // In this case the user is not asked again after the messages are read (``onlyQuestion``), so warn now.
+        // If requeueing could drop the messages, the user is not asked again once they have been read. So give the
+        // warnings about the origins now.
         if plan.isHarmedByReturn {
             warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
         }

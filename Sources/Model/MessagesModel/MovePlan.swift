@@ -5,7 +5,6 @@ package import WarrenTopology
 /// What an order will do to its messages, based on the broker's current state. The dialog and the mover use the same
 /// plan.
 package struct MovePlan: Sendable {
-    /// What the user has asked for.
     package let order: MoveOrder
     /// The queue that delivers the messages during the move; nil if they come from a list or a file.
     package private(set) var source: QueueBehaviour?
@@ -15,14 +14,15 @@ package struct MovePlan: Sendable {
     package private(set) var hasTargetElsewhere = false
     /// The protocols other than AMQP 0-9-1 that the source's clients use, or that listed messages were published with.
     private(set) var protocols: Set<OtherProtocol> = []
-    /// Whether a message that is delivered for the first time stays in the source if the move fails and requeues it.
+    /// Whether the source queue is certain to keep a message that is requeued after its first delivery.
     private var survivesFirstReturn = true
     /// The warnings about the file of a restore.
     private(set) var restoreWarnings: [String] = []
-    /// Whether one of the first messages of the restored file can keep neither its routing key nor its dead-letter
-    /// route.
+    /// Whether a restore would give some message a new routing key that its queue's dead-letter exchange cannot route.
+    /// Only the first messages of the file are checked.
     private(set) var restoresWithoutDeadLetterRoute = false
-    /// Whether one of the first messages of the restored file can no longer be retried by its exchange and key.
+    /// Whether a restore would publish some message with an exchange and a key that no longer lead a retry back to its
+    /// queue. Only the first messages of the file are checked.
     private(set) var restoresWithoutRetryRoute = false
     /// Whether messages that the target could drop are left in the source. This is the case if no safety copy is kept
     /// and the user was not warned.
@@ -136,12 +136,13 @@ package struct MovePlan: Sendable {
     /// the order.
     package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
 
-    /// The permission to check before the first message is read; nil if it is enough to check each message's permission
-    /// after reading it.
+    /// The write permission that must be checked before any message is read. Nil if it is enough to check permissions
+    /// for each message once it has been read.
     package var requiredPermission: WritePermission? {
         switch order.target {
         case .exchange(let name):
-            // The check publishes a test message, which a plugin's exchange on the route might store.
+            // Checking a permission publishes a test message. Skip the check if a plugin's exchange is on the route,
+            // because that exchange might store the message.
             let isSafeToCheck = target?.route(from: name, keys: nil).passesPlugin == false
             return isSafeToCheck ? WritePermission(exchange: name) : nil
         case .queue, .origin:
@@ -185,8 +186,9 @@ package struct MovePlan: Sendable {
         guard var capacity = queue.capacity else { return nil }
         // A message that is moved back into its own queue does not make the queue longer, and makes it larger only if
         // it gets a new body.
-        let replacesOriginal = !hasTargetElsewhere && !order.isRestore && !order.keeps && queue.queue.id == order.from
-        if replacesOriginal {
+        let isSourceQueue = !hasTargetElsewhere && queue.queue.id == order.from
+        let removesOriginals = !order.isRestore && !order.keeps
+        if isSourceQueue, removesOriginals {
             capacity.maxLength = nil
             if order.body == nil { capacity.maxBytes = nil }
         }
@@ -222,8 +224,8 @@ package struct MovePlan: Sendable {
         return targetQueue?.hasHazardsWhenAdded == true
     }
 
-    /// The texts that mark a message whose properties must be decoded. Unless ``readsAllProperties`` is true, a message
-    /// is decoded only if its properties contain one of these texts, `expiration` or `CC`.
+    /// The strings to search for in a message's raw properties. To save time, the properties are decoded only if they
+    /// contain one of these strings, `expiration` or `CC`, or if ``readsAllProperties`` is true.
     package var notableTexts: [String] {
         OtherProtocol.markers.map(\.text) + ["CC-moved", MoveOrder.originalExchangeHeader]
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
@@ -234,7 +236,8 @@ package struct MovePlan: Sendable {
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
         // Fast path for most messages of a plain move.
         if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }
-        return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
+        let heldSinceSeconds = isHeld ? message.receivedAt / 1_000 : nil
+        return source?.losses(returning: message.facts, heldSince: heldSinceSeconds) ?? []
     }
 
     /// The ways in which the target could lose a moved message. Empty for a copy or a restore, because the original
@@ -249,8 +252,8 @@ package struct MovePlan: Sendable {
     func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
         guard placement.mayLose || message.properties.expiration != nil else { return [] }
         var facts = message.facts
-        // The message's own TTL is normally no new risk, because the message would have expired in the source too. The
-        // exception is a source that would then have dead-lettered it to a queue that keeps it.
+        // Ignore the message's own TTL, because expiry would have lost the message in the source too. But if the source
+        // would have dead-lettered it to a queue that keeps it, expiry at the target is a new risk.
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
         // A message that is sent back to its origin loses its `x-death` header, so it is in no dead-letter cycle.

@@ -11,15 +11,16 @@ package enum StayReason: CaseIterable, Sendable {
     case unroutable
     /// It is to be sent back to where it failed, but its headers do not identify exactly one other existing queue.
     case noOrigin
-    /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
+    /// The move would change the message's routing key, and the target's dead-letter exchange has no route for the new
+    /// key. A later rejection would therefore drop the message.
     case deadLetterRoute
     /// The target could drop it, the user was not warned of that, and no copy is kept.
     case unannouncedRisk
     /// It was published over another protocol, and the user was not told which fields it would lose.
     case otherProtocol
-    /// The user may write to no exchange that leads only to its target.
+    /// The user has no write permission for any exchange that would deliver the message to its target alone.
     case notPermitted
-    /// A conversion could not bring it back with its exchange and key, and the user has not agreed to that.
+    /// A conversion would have to change the message's exchange or routing key, and the user has not agreed to that.
     case readdressing
 }
 
@@ -54,7 +55,7 @@ package struct Placement: Sendable {
     package var losesRetryRoute = false
     /// The queues that the message may reach, except the temporary queues of tails; empty for a file.
     package private(set) var queues: [QueueBehaviour] = []
-    /// The ``queues`` that have a limit, each with that limit.
+    /// Those of the ``queues`` whose length or size is limited, each with its limits.
     package private(set) var limits: [(queue: QueueInfo, capacity: QueueBehaviour.Capacity)] = []
     /// Whether any of the ``queues`` may lose a message. If not, the properties of a message need not be decoded.
     package private(set) var mayLose = false
@@ -100,7 +101,6 @@ package struct MoveRouter: Sendable {
     /// The cache of decisions is cleared when it has this many entries.
     private static let maxCachedDecisions = 1_000
 
-    /// The order, and what was read of its source and its target.
     package let plan: MovePlan
     private var cachedDecisions: [Address: Decision] = [:]
     private var missingPermissions: Set<WritePermission> = []
@@ -187,11 +187,11 @@ package struct MoveRouter: Sendable {
     /// write to that exchange.
     private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
         let route = topology.route(from: exchange, keys: [key])
-        // The broker returns a message that reaches no queue, but one that reaches only a tail would be lost silently.
-        // So if a tail may get the message, another queue must be certain to get it too.
+        // A tail's temporary queue discards its messages. If it is the only queue that gets this one, the broker does
+        // not return the message, and it is lost. So where a tail is reached, a real queue must be certain to get it.
         let reachesTail = route.queues.contains(where: isTail)
         let mayReachQueue = !route.queues.isEmpty || !route.isComplete
-        let isRoutable = reachesTail ? !route.certainQueues.allSatisfy(isTail) : mayReachQueue
+        let isRoutable = reachesTail ? route.certainQueues.contains(where: { !isTail($0) }) : mayReachQueue
         guard isRoutable else { return .stays(.unroutable) }
         var placement = Placement(exchange: exchange, key: key)
         // Skip the permission check if a plugin's exchange is on the route, because that exchange might store the test
@@ -233,7 +233,7 @@ package struct MoveRouter: Sendable {
         }
         // An origin that cannot be resolved is in the set as nil, so it never agrees with the others.
         let names = Set(address.origins.map(queueName(of:)))
-        guard names.count == 1, let name = names.first ?? nil else { return nil }
+        guard names.count == 1, let agreedOrigin = names.first, let name = agreedOrigin else { return nil }
         let isSourceQueue = name == plan.order.from.name.exact
         guard !isSourceQueue, !isTail(name), let queue = topology.behaviour(of: name) else { return nil }
         // A stream is not a valid target, because it drops headers that are lists or tables.
@@ -267,6 +267,9 @@ package struct MoveRouter: Sendable {
     /// keys.
     private func ways(for address: Address, to name: ExactName, _ topology: VhostTopology) -> [Placement] {
         func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
+        func isUsable(_ exchange: String) -> Bool {
+            !exchange.isOfConversion && topology.exchange(exchange)?.internal != true && exchange.amqpProblem == nil
+        }
         let queueNameKey = Array(name.wrappedValue.utf8)
         let key = address.keys.first
         let ccKeys = Array(address.keys.dropFirst())
@@ -275,9 +278,8 @@ package struct MoveRouter: Sendable {
         var ways: [Placement] = []
         // First choice: the original exchange with the original keys, if they reach only this queue and a client can
         // publish to that exchange.
-        if let key, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion,
-            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
-            topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
+        if let key, let exchange = address.exchange?.wrappedValue, isUsable(exchange),
+            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name
         {
             ways.append(Placement(exchange: exchange, key: key, blindCopies: ccKeys))
         }
@@ -289,9 +291,10 @@ package struct MoveRouter: Sendable {
                     change: changeByDefaultExchange))
         }
         // Last resort: the default exchange with the queue's name as the key.
+        let ccKeysNamingNoQueue = address.keys.filter(namesNoQueue).filter { $0 != key }
         ways.append(
             Placement(
-                exchange: "", key: queueNameKey, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
+                exchange: "", key: queueNameKey, blindCopies: ccKeysNamingNoQueue,
                 change: key == queueNameKey ? changeByDefaultExchange : .key))
         return ways.map { way in
             var way = way
@@ -322,7 +325,8 @@ package struct MoveRouter: Sendable {
         return .goes(way)
     }
 
-    /// Whether the message's key leads to the queue from its original exchange, but not from the exchange of `way`.
+    /// Whether publishing by `way` breaks retries. A consumer retries by republishing with the message's exchange and
+    /// key, so this is true if they led to the queue `name` before, but no longer do.
     private func losesRetryRoute(_ address: Address, by way: Placement, to name: ExactName, _ topology: VhostTopology)
         -> Bool
     {
@@ -339,8 +343,8 @@ package struct MoveRouter: Sendable {
         let order = plan.order
         // A restore warns of this beforehand. A conversion checked each message on its way to the temporary queue.
         if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
-        // If a framework did not record a message's original routing key, that key cannot be restored. The user saw the
-        // warning if they reviewed the listed messages.
+        // A message whose original routing key was not recorded must get a new one. The warning about that is shown
+        // when the user reviews a list of messages.
         return address.keys.isEmpty && !order.listed.isEmpty && order.isReviewed
     }
 }

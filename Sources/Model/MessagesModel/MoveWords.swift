@@ -1,7 +1,6 @@
 package import WarrenManagementModel
 
 extension MoveOrder.Target {
-    /// The target as text.
     package var words: String {
         switch self {
         case .queue(let name): name
@@ -17,7 +16,8 @@ extension MoveOrder {
     /// The verbs for the order, such as "move from" and "moving".
     package var verbs: (plain: String, inProgress: String) {
         if isRestore { return ("restore to", "restoring") }
-        if publishes { return keeps ? ("copy from", "copying") : ("move from", "moving") }
+        let isCopy = keeps
+        if publishes { return isCopy ? ("copy from", "copying") : ("move from", "moving") }
         return target == .nowhere ? ("drop from", "dropping from") : ("save from", "saving")
     }
 
@@ -35,11 +35,12 @@ extension MoveOrder {
                 "up to \(count.counting("message"))"
             }
         let filter = selection.isEmpty ? "" : " with \(selection.text)"
-        if target == .origin, !keeps {
+        let isCopy = keeps
+        if target == .origin, !isCopy {
             let amount = source == .queue ? messages : "up to \(messages)"
             return "Send \(amount)\(filter) back to where they failed."
         }
-        let verb = keeps ? "Copy" : "Move"
+        let verb = isCopy ? "Copy" : "Move"
         return "\(verb) \(messages)\(filter) to \(target.words)."
     }
 
@@ -84,13 +85,15 @@ extension MoveTally {
     }
 
     private func pastTenseVerb(for order: MoveOrder) -> String {
-        switch order.target {
+        let isCopy = order.keeps
+        let removedOriginal = !isCopy && moved != 0
+        return switch order.target {
         case .nowhere: "dropped"
-        case .file: order.keeps ? "saved" : "saved and removed"
+        case .file: isCopy ? "saved" : "saved and removed"
         case _ where order.isRestore: "restored"
         case _ where order.body != nil:
-            "published with the new body" + (order.keeps || moved == 0 ? "" : "; the original is removed")
-        default: order.keeps ? "copied" : "moved"
+            removedOriginal ? "published with the new body; the original is removed" : "published with the new body"
+        default: isCopy ? "copied" : "moved"
         }
     }
 

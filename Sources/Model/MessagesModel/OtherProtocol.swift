@@ -8,7 +8,7 @@ import WarrenTopology
 package enum OtherProtocol: CaseIterable, Sendable {
     case amqp10, mqtt, stream
 
-    /// What a copy of such a message lacks, as a sentence.
+    /// A sentence that tells the user which fields a message of this protocol loses when it is moved or saved.
     var warning: String {
         // Stream clients encode their messages as AMQP 1.0.
         let fields =
@@ -55,8 +55,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         self = marker.origin
     }
 
-    /// At most this many AMQP 1.0 connections are asked for their links. If there are more, one of them is assumed to
-    /// feed the source.
+    /// The maximum number of AMQP 1.0 connections whose links are fetched. If there are more, Warren assumes that one
+    /// of them feeds the queue or exchange in question.
     private static let maxAskedConnections = 20
 
     /// The protocols other than AMQP 0-9-1 over which messages may have reached these queues or exchanges. They are
@@ -86,9 +86,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         let hasMQTTQueue = upstream.queues.contains { isMQTTQueue($0.wrappedValue) }
         let mayHaveMQTTPublisher = hasTopic && connections.contains(where: \.isMQTT)
         if hasMQTTQueue || mayHaveMQTTPublisher { protocols.insert(.mqtt) }
-        if connections.contains(where: { $0.protocol == "stream" }),
-            sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream })
-        {
+        let hasStreamClient = connections.contains { $0.protocol == "stream" }
+        if hasStreamClient, sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream }) {
             protocols.insert(.stream)
         }
         if try await hasLink(of: connections.filter(\.hasSessions), to: upstream, at: endpoint) {
@@ -117,9 +116,10 @@ package enum OtherProtocol: CaseIterable, Sendable {
         of connections: [ConnectionInfo], to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>),
         at endpoint: any Inspecting
     ) async throws(EndpointError) -> Bool {
-        guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions,
-            connections.count <= maxAskedConnections
-        else { return !connections.isEmpty }
+        let answerIfUnknown = !connections.isEmpty
+        guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions
+        else { return answerIfUnknown }
+        guard connections.count <= maxAskedConnections else { return answerIfUnknown }
         func leadsHere(_ link: SessionInfo.Link) -> Bool { mayLead(link, to: upstream) }
         for connection in connections {
             do throws(EndpointError) {

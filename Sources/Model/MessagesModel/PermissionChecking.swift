@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 package import WarrenTopology
 
-/// What a publisher needs a permission for (RabbitMQ, "Access Control").
+/// The right to publish to one exchange, or to a topic exchange with one routing key (RabbitMQ, "Access Control").
 package struct WritePermission: Hashable, Sendable {
     @ExactName package var exchange: String
     /// Only a topic exchange has permissions for routing keys. Nil stands for the exchange as a whole.

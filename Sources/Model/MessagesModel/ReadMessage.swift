@@ -18,33 +18,30 @@ package struct ReadMessage: Hashable, Sendable {
         package var reason: String?
         /// The queue that the message was dead-lettered from.
         package var queue: String?
-        /// The exchange through which the message had reached that queue.
+        /// The exchange that delivered the message to ``queue``.
         package var exchange: String?
-        /// The routing key that it had then, followed by the keys in its `CC` header.
+        /// The routing key with which the message entered ``queue``, followed by the keys in its `CC` header.
         package var keys: [RoutingKey]
-        /// How often it was dead-lettered from that queue for that reason.
+        /// How often the message was dead-lettered from ``queue`` for this ``reason``.
         package var count: Int
-        /// When that first happened, seconds since 1970.
+        /// When the message was first dead-lettered from ``queue`` for this ``reason``, in seconds since 1970.
         package var time: Int?
     }
 
-    /// The exchange that it was published to.
     package var exchange: String
-    /// The routing key that it was published with.
     package var key: RoutingKey
     /// The message's offset in its stream, or its line in a file; nil for a message of a queue or a tail.
     package var offset: Int?
-    /// Its delivery tag, if its reader holds it.
+    /// The delivery tag, if Warren still holds the message unacknowledged in its queue; otherwise nil.
     package var tag: UInt64?
-    /// When it arrived here, milliseconds since 1970.
+    /// When Warren received the message, in milliseconds since 1970.
     package var receivedAt: Int
-    /// Its properties with the headers.
     package var properties = BasicProperties()
     /// The payload of its content header, byte for byte; empty if it was not read over AMQP.
     package var header: [UInt8] = []
     /// The body. A tail and the reader of a stream keep only the first ``keptBytes``.
     package var body: [UInt8]
-    /// The size of the whole body, bytes.
+    /// The size of the original body in bytes, even if ``body`` holds only its beginning.
     package var size: Int
 
     /// The maximum number of bytes that are shown of a body.

@@ -9,7 +9,7 @@ package import WarrenManagementModel
 /// that the queue has not received yet. A file that was edited cannot be matched line by line, so it only causes a
 /// warning.
 package struct RestoreNotes: Sendable {
-    /// The latest restore of a file, to any target.
+    /// What is remembered about the most recent restore of a file, whichever queue it went to.
     private struct History: Codable {
         /// The file's ``MessageFileReader/identity`` at its first restore, and at the latest one.
         let firstIdentity: String
@@ -19,8 +19,8 @@ package struct RestoreNotes: Sendable {
         let summary: String
     }
 
-    /// The path of the note that holds the number of the first unconfirmed line, at which the same restore resumes.
-    /// Each combination of file version, target and selection has its own note.
+    /// The path of the small file that records the line at which an interrupted restore resumes. There is one such file
+    /// for each combination of message file version, target and selection.
     package let progressPath: String
     /// The path of the note that holds the ``History``.
     private let historyPath: String
@@ -54,7 +54,11 @@ package struct RestoreNotes: Sendable {
         if let history, history.identity != reader.identity {
             isEdited = try reader.checksum(upTo: history.checksum.bytes) != history.checksum
         }
-        firstIdentity = (isEdited ? nil : history?.firstIdentity) ?? reader.identity
+        if let history, !isEdited {
+            firstIdentity = history.firstIdentity
+        } else {
+            firstIdentity = reader.identity
+        }
         progressPath = notePath(reader.identity, broker, order.from.vhost, "\(order.target)", order.selection.text)
         linesPath = notePath(firstIdentity, broker, order.from.vhost, "\(order.target)") + ".lines"
         let filter = order.selection.isEmpty ? "" : " with the filter \(order.selection.text)"
@@ -70,7 +74,10 @@ package struct RestoreNotes: Sendable {
 
     /// The lines that a restore skips, unless the user specifies a first line. If more messages have been saved to the
     /// file since its first restore, these are the ``restoredLines``. Otherwise no lines are skipped.
-    package var skippedLines: IndexSet { firstIdentity == reader.identity ? [] : restoredLines }
+    package var skippedLines: IndexSet {
+        let wasAppendedTo = firstIdentity != reader.identity
+        return wasAppendedTo ? restoredLines : []
+    }
 
     /// Records the file's current version and the target as its latest restore. Call this before the first message is
     /// published.
@@ -81,7 +88,6 @@ package struct RestoreNotes: Sendable {
         try write(latest, to: historyPath)
     }
 
-    /// Adds to ``restoredLines``.
     package func record(restored lines: IndexSet) throws(MessageFileError) {
         try write(restoredLines.union(lines).lineRanges, to: linesPath)
     }
@@ -108,19 +114,19 @@ package struct RestoreNotes: Sendable {
         var warnings: [String] = []
         let skipsRestoredLines = order.isRestore && file.firstLine == nil
         let skippedCount = skipsRestoredLines ? notes.skippedLines.count : 0
+        // A file into which the console took a whole queue has an exact record of its restored lines. Such a file gets
+        // a count of the duplicates instead of the general warning.
+        let takenFile = TakenFile(path: file.path)
         if skippedCount > 0 {
             warnings.append(
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
-        } else if !notes.isResumed(by: file), TakenFile(path: file.path) == nil,
-            let earlierRestore = notes.history?.summary
-        {
+        } else if !notes.isResumed(by: file), takenFile == nil, let earlierRestore = notes.history?.summary {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
             warnings.append(
                 "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
         }
-        // A ``TakenFile`` records exactly which lines were restored, so it gets a count instead of the warning above.
-        let restoredLines = TakenFile(path: file.path)?.restored ?? []
+        let restoredLines = takenFile?.restored ?? []
         let duplicateCount = order.listed.compactMap(\.offset).count(where: restoredLines.contains)
         if duplicateCount > 0 {
             warnings.append("This duplicates \(duplicateCount.counting("message")) that you have already restored.")

@@ -16,13 +16,10 @@ package import WarrenTopology
 /// takes precedence over `properties` and `headers`.
 package struct SavedMessage: Hashable, Sendable {
     package var queue: QueueID
-    /// The exchange that it was published to.
     package var exchange: String
-    /// The routing key that it was published with.
     package var key: RoutingKey
     /// The property flags and the properties, as on the wire.
     package var properties: [UInt8]
-    /// The whole body.
     package var body: [UInt8]
     /// Whether the message was saved only as a precaution against being dropped. If so, the broker may still have it.
     package var isSafetyCopy = false
@@ -52,7 +49,8 @@ package struct SavedMessage: Hashable, Sendable {
     /// - Throws: What is wrong with it, as the end of a sentence.
     init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
         let line: Line = try Flaw.translatingErrors { try decoder.decode(Line.self, from: line) }
-        guard let body = line.body.map({ Array($0.utf8) }) ?? line.bodyBase64.map(Array.init) else {
+        let textBody: [UInt8]? = line.body.map { Array($0.utf8) }
+        guard let body = textBody ?? line.bodyBase64.map(Array.init) else {
             throw Flaw("it has no body")
         }
         var properties = line.properties?.value ?? BasicProperties()
@@ -60,9 +58,10 @@ package struct SavedMessage: Hashable, Sendable {
         // `properties_base64` takes precedence, and is used as it is.
         let wire = line.propertiesBase64.map(Array.init) ?? Self.wireBytes(of: properties)
         if line.propertiesBase64 == nil { try Self.validate(properties, encodedSize: wire.count) }
+        let routingKey: RoutingKey = line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8)
         self.init(
-            queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
-            key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
+            queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange, key: routingKey,
+            properties: wire, body: body)
         isSafetyCopy = line.isSafetyCopy == true
         savedAt = line.savedAt
         if key.count > Self.maxShortStringBytes || exchange.utf8.count > Self.maxShortStringBytes {
@@ -164,7 +163,7 @@ private struct Name: CodingKey {
     static let timestamp = Name(stringValue: "timestamp")
 }
 
-/// The properties without the headers.
+/// The JSON form of a message's properties. It leaves out the headers, which are saved as a separate list.
 private struct Properties: Codable {
     var value = BasicProperties()
 

@@ -8,9 +8,8 @@ package import WarrenManagementModel
 package struct TailPlan: Hashable, Sendable {
     /// One binding from the exchange to the temporary queue.
     package struct Binding: Hashable, Sendable {
-        /// Its routing key or pattern.
         @ExactName package var key: String
-        /// Its arguments; only those of a headers exchange have any.
+        /// Empty unless the binding's source is a headers exchange.
         package var arguments: [String: JSONValue]
 
         package init(key: String, arguments: [String: JSONValue] = [:]) {
@@ -19,14 +18,15 @@ package struct TailPlan: Hashable, Sendable {
         }
     }
 
-    /// The bindings to make.
     package var bindings: Set<Binding>
-    /// How many bindings to other exchanges are not copied: a message that follows one may still reach no queue.
+    /// How many exchange-to-exchange bindings the tail does not copy. A message that follows such a binding may be
+    /// unroutable in the end, and a copied binding would make it count as routed.
     package var uncopiedBindingCount: Int
 
     /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
-    /// The maximum number of exchanges with similar names that are searched for the one to tail.
+    /// The exchange to tail is found by listing those whose names contain its name. The search gives up after this
+    /// many.
     private static let maxSearchedExchanges = 100_000
 
     package init(bindings: Set<Binding>, uncopiedBindingCount: Int = 0) {
@@ -47,13 +47,15 @@ package struct TailPlan: Hashable, Sendable {
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
         var exchange = try await findExchange(order.exchange, at: endpoint)
         if order.takesUnroutable {
-            // Such a tail adds a catch-all binding, which must not divert messages from any alternate exchange. A
-            // policy can set one too, so store the effective one in the arguments, where the initialiser checks it.
+            // This tail adds a binding that matches every message, so an alternate exchange would no longer get any. A
+            // policy can set an alternate exchange too, so copy that into the arguments, which `catchAllBinding`
+            // checks.
             let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
             let broker = try await endpoint.capabilities()
             let index = PolicyIndex(policies, on: broker)
             exchange.arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
             let policySettings = index.definition(exchange.policy, in: exchange.vhost)
+            // Only on LavinMQ could the new binding also affect the exchanges that are bound to this one.
             let incoming = broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : []
             try checkSources(policySettings, incoming: incoming)
         }
@@ -99,7 +101,8 @@ package struct TailPlan: Hashable, Sendable {
     {
         if let reason = Self.refusal(of: exchange) { throw Self.refused(reason) }
         guard let type = exchange.type else { throw Self.refused("the broker does not report the exchange type") }
-        if !order.key.isEmpty, type == "fanout" || type == "headers" {
+        let ignoresKeys = type == "fanout" || type == "headers"
+        if !order.key.isEmpty, ignoresKeys {
             throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter in the console")
         }
         // Ignore the bindings of other tails. Two tails that copied each other's bindings would keep them after the

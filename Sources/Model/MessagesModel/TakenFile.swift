@@ -29,7 +29,7 @@ package struct TakenFile: Sendable {
 
     /// The files in a directory that have a marker, sorted by name.
     package static func all(in directory: String) -> [TakenFile] {
-        // There is no directory before the first copy.
+        // The directory is created only when the first file is saved, so it may be missing.
         let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
         return names.sorted().filter { $0.hasSuffix(suffix) }.compactMap {
             TakenFile(path: directory + "/" + $0.dropLast(suffix.count))

@@ -43,7 +43,8 @@ struct TopicOverlap {
             if let word { walk(one, other.dropFirst(), after: shared + [word]) }
         case (_, "#"): walk(other, one, after: shared)
         case (let left?, let right?) where left == right || left == "*" || right == "*":
-            walk(one.dropFirst(), other.dropFirst(), after: shared + [left == "*" ? right : left])
+            let moreSpecificWord = left == "*" ? right : left
+            walk(one.dropFirst(), other.dropFirst(), after: shared + [moreSpecificWord])
         default: break
         }
     }

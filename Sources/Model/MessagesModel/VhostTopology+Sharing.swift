@@ -2,7 +2,8 @@ import WarrenManagementModel
 import WarrenTopology
 
 extension VhostTopology {
-    /// The exchanges that may have delivered a message to a queue, but would not deliver it to that queue alone.
+    /// The exchanges that route messages to `queue`, and may route the same messages to other queues too. Republishing
+    /// a message through one of them could therefore create duplicates.
     ///
     /// A message whose key is the queue's name does not count, because the default exchange serves it equally well.
     func sharedExchanges(feeding queue: String) -> [String] {

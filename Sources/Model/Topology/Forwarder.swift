@@ -7,12 +7,12 @@ package struct Forwarder: Hashable, Sendable {
 
     /// The queue or exchange at one end.
     package struct End: Hashable, Sendable {
-        /// The host in its URI; nil if the URI has none, which means this broker. A host may be this broker too, but
-        /// the management API cannot tell.
+        /// The host in this end's URI; nil if the URI has none, which means this broker. A named host could also be
+        /// this broker, but the management API cannot tell.
         package var host: String?
         package var id: ObjectID
         package var isQueue: Bool
-        /// The routing key that goes with an exchange; nil if each message keeps its own.
+        /// If this end is an exchange, the routing key that is used there; nil if each message keeps its own.
         package var key: String?
 
         /// Whether it is known to be on this broker.
@@ -23,7 +23,7 @@ package struct Forwarder: Hashable, Sendable {
     }
 
     package let kind: Kind
-    /// The shovel, or the upstream of the link. A static shovel has no vhost.
+    /// The vhost and name of the shovel, or of the federation link's upstream. The vhost is empty for a static shovel.
     package let id: ObjectID
     /// The ID of the federation link, which is made from its two ends (``FederationLink/identity``). Nil for a shovel,
     /// and for a link that the broker does not list.
@@ -42,7 +42,8 @@ package struct Forwarder: Hashable, Sendable {
         id = ObjectID(vhost: shovel.vhost ?? "", name: shovel.name)
         source = End(shovel.source)
         destination = End(shovel.destination)
-        isConnected = shovel.state.map(["running", "flow", "blocked"].contains)
+        let connectedStates = ["running", "flow", "blocked"]
+        isConnected = shovel.state.map { connectedStates.contains($0) }
         definition = shovel.definition
     }
 
@@ -158,7 +159,8 @@ extension FederationLink {
     /// An ID that is made from the link's two ends, because a link has no name. It stays the same when the link moves
     /// to another node.
     package var identity: ObjectID {
-        let upstreamSuffix = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
+        var upstreamSuffix = ""
+        if let upstreamResource, upstreamResource != resource { upstreamSuffix = " (\(upstreamResource))" }
         return ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(upstreamSuffix)")
     }
 }

@@ -9,8 +9,8 @@ package struct Forwarders: Sendable {
     package static let upstreamSetComponent = "federation-upstream-set"
 
     package private(set) var shovels: [Forwarder]
-    /// The federation links; nil if the broker does not list them. ``links(of:policy:)`` then derives them from a
-    /// policy.
+    /// The federation links; nil if the broker does not list them. In that case, ``links(of:policy:)`` works out the
+    /// links of an exchange from its policy.
     package private(set) var links: [Forwarder]?
     /// Why some shovels or links are unknown, as a clause; nil if all are known.
     package private(set) var gap: String?
@@ -133,10 +133,10 @@ package struct Forwarders: Sendable {
     /// the vhost.
     private func upstreams(namedBy policy: [String: JSONValue], in vhost: String) -> [String] {
         if let name = policy[Self.upstreamComponent]?.stringValue { return [name] }
-        guard let set = (policy[Self.upstreamSetComponent] ?? policy["federation-upstream-pattern"])?.stringValue else {
-            return []
-        }
-        guard case .array(let members)? = value(of: Self.upstreamSetComponent, ObjectID(vhost: vhost, name: set)) else {
+        let setOrPattern = policy[Self.upstreamSetComponent] ?? policy["federation-upstream-pattern"]
+        guard let setName = setOrPattern?.stringValue else { return [] }
+        let setDefinition = value(of: Self.upstreamSetComponent, ObjectID(vhost: vhost, name: setName))
+        guard case .array(let members)? = setDefinition else {
             let inVhost = parameters.filter { $0.component == Self.upstreamComponent && $0.vhost.exact == vhost.exact }
             return inVhost.map(\.name)
         }

@@ -24,11 +24,12 @@ package struct FrameworkProfile: Sendable {
         case optionalEvents
         /// An exchange that gets a copy of each failed message before the original is rejected.
         case retryExchange
-        /// An exchange whose presence suggests that the framework's result queues may be in the same virtual host.
+        /// An exchange that shows that the framework uses this vhost, so that some queues there may hold its task
+        /// results.
         case resultsMarker
     }
 
-    /// A part of a name, in lower case.
+    /// A rule that matches the name of a queue, an exchange or a client library. Its text must be in lower case.
     enum NamePart: Sendable {
         case word(String), prefix(String), suffix(String), whole(String)
     }
@@ -101,8 +102,8 @@ package struct FrameworkProfile: Sendable {
         common,
     ]
 
-    /// Words that many applications use in queue names. They also cover EasyNetQ, Spring Cloud Stream, Sneakers and
-    /// Wolverine.
+    /// The profile for words that many applications use in queue names, such as "dlq" and "retry". These also cover
+    /// EasyNetQ, Spring Cloud Stream, Sneakers and Wolverine.
     private static let common = FrameworkProfile(
         name: "common names",
         names: [
@@ -114,7 +115,7 @@ package struct FrameworkProfile: Sendable {
             .retryQueue: ["retry", "retries"].map(NamePart.word),
         ])
 
-    /// The first profile in which an object of this name has this purpose. Case is ignored.
+    /// The first profile whose naming rules say that an object called `name` serves `purpose`. Case is ignored.
     package static func recognizing(_ name: String, as purpose: Purpose) -> FrameworkProfile? {
         let name = name.lowercased()
         // Splitting bytes is many times faster than splitting characters. Non-ASCII bytes count as letters.
@@ -164,6 +165,6 @@ package struct FrameworkProfile: Sendable {
 }
 
 extension FrameworkProfile.Purpose {
-    /// Whether any profile gives an object of this name this purpose.
+    /// Whether any framework's naming rules say that an object called `name` serves this purpose.
     package func matches(_ name: String) -> Bool { FrameworkProfile.recognizing(name, as: self) != nil }
 }

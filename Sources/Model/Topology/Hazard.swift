@@ -2,7 +2,7 @@
 package enum Hazard: Hashable, Sendable {
     /// When a returned message counts towards the delivery limit.
     package enum Counting: Hashable, Sendable {
-        /// Only if it was held by a connection that was lost, as on RabbitMQ 4.3.
+        /// A return counts only if the connection that held the message was lost, as on RabbitMQ 4.3.
         case lostConnections
         case everyReturn
         /// Every return counts, because this member of the queue runs an older release than the node that serves the
@@ -32,18 +32,17 @@ package enum Hazard: Hashable, Sendable {
     case unknownRelease(String)
 }
 
-/// The counts of a queue that were observed when held messages were requeued normally, not by a lost connection.
+/// What Warren saw of a queue's length when it requeued the messages that it held. It shows whether the queue may have
+/// dropped any. There is no report if a lost connection requeued them.
 package struct ReturnReport: Hashable, Sendable {
-    /// How many messages were put back.
     package var returned: Int
     /// The ready messages just before the return.
     package var readyBefore: Int
-    /// Whether the queue then grew by exactly the returned messages.
+    /// Whether the number of ready messages rose by exactly ``returned``, which shows that none was dropped.
     package var isCountRestored = false
     /// When the messages were put back, in seconds since 1970.
     package var time: Int
 
-    /// Creates a report in which ``isCountRestored`` is still false.
     package init(returned: Int, readyBefore: Int, time: Int) {
         self.returned = returned
         self.readyBefore = readyBefore

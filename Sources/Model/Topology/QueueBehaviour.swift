@@ -23,7 +23,6 @@ package struct QueueBehaviour: Sendable {
         /// of them again (RabbitMQ, "Dead Letter Exchanges": dead-letter cycle).
         package var deadLetteredBy: [ExactName] = []
 
-        /// A message of which nothing else is known.
         package init(keys: [RoutingKey]? = nil) { self.keys = keys }
     }
 
@@ -34,11 +33,12 @@ package struct QueueBehaviour: Sendable {
         /// The maximum total size of the messages in bytes, as ``size(body:properties:)`` counts them; nil if there is
         /// no such limit.
         package var maxBytes: Int?
-        /// Whether the queue drops its oldest messages when it is full. If so, all of its messages count towards the
-        /// limit: unacknowledged ones because they may be requeued, and delayed ones and pending dead letters because
-        /// the broker counts them already.
+        /// Whether the queue drops its oldest messages when it is full. If so, Warren compares all of the queue's
+        /// messages with the limit. Unacknowledged ones may be requeued, and the broker itself counts delayed ones and
+        /// pending dead letters.
         package var dropsHead = false
-        /// Whether every message expires unless a consumer takes it at once, and is not dead-lettered.
+        /// Whether the queue has a TTL of 0 and no dead-letter exchange, so it drops any message that is not consumed
+        /// at once.
         package var dropsAtOnce = false
         /// The bytes that a message adds towards `maxBytes` besides its body and its properties; nil if only the body
         /// counts.
@@ -86,7 +86,7 @@ package struct QueueBehaviour: Sendable {
     package let queue: QueueInfo
     private let rules: QueueRules
     private let broker: QueueReleases
-    /// Nil if the routes of dead letters are not known.
+    /// The vhost's exchanges and bindings, which show where dead letters go; nil if they were not read.
     private let topology: VhostTopology?
 
     /// `queue` must include its effective policy definition. `nodes` supplies the releases that its members run, and
@@ -119,10 +119,11 @@ package struct QueueBehaviour: Sendable {
         let declaredLimit = rules["delivery-limit"]?.integerValue
         // A negative limit means "no limit" on RabbitMQ 4, but RabbitMQ 3 treats it as 0.
         if let declaredLimit, declaredLimit < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
-        // With statistics, RabbitMQ 4 reports the effective limit, so assume its default only if no limit is reported.
-        let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
-        let configuredLimit = declaredLimit ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
-        let limits = [configuredLimit, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
+        // RabbitMQ 4 has a default limit. Assume it only if the statistics do not report the effective limit.
+        let reportedLimit = queue.deliveryLimit
+        let assumesDefault = reportedLimit == nil && broker.mayRun(atLeast: 4, 0)
+        let defaultLimit: Int? = assumesDefault ? Self.defaultDeliveryLimit : nil
+        let limits = [declaredLimit ?? defaultLimit, reportedLimit].compactMap { $0 }.filter { $0 >= 0 }
         guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
         return (limit, deliveryCounting)
     }
@@ -160,9 +161,11 @@ package struct QueueBehaviour: Sendable {
         // the queue would have dropped the same messages anyway.
         var requeuesAtTail: Bool { isQuorum && deliveryLimit == nil }
         if rules.dropsHead, mayHaveConsumers || requeuesAtTail {
-            hazards.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
+            // With a byte limit, the number of messages cannot show whether the queue overflows.
+            let limitsBytes = rules.maxBytes != nil
+            hazards.append(.overflow(maxLength: limitsBytes ? nil : rules.maxLength))
         }
-        // The last of those consumers could leave while the message is held, which would lead to the deletion.
+        // A queue that deletes itself when unused could lose its last consumer while the message is held.
         if let deletion, mayHaveConsumers { hazards.append(deletion) }
         return hazards
     }
@@ -177,11 +180,13 @@ package struct QueueBehaviour: Sendable {
         let isLikelyAtLimit = counting != .lostConnections || limit < Self.defaultDeliveryLimit
         // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
         // count (findings/upgrade-hides-delivery-count.sh).
-        let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
+        let countsEveryReturn = counting != .lostConnections
+        var count = message.deliveryCount
+        if countsEveryReturn, let deliveryCount = count { count = max(deliveryCount, message.acquiredCount) }
         let reachesLimit = if let count { count >= limit } else { isLikelyAtLimit }
         if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
         // Even a return that does not count drops a message that is already over the limit.
-        guard counting == .lostConnections else { return hazards }
+        guard !countsEveryReturn else { return hazards }
         let isOverLimit = if let count { count > limit } else { expectsDeadLetters(over: limit) }
         if isOverLimit { hazards.append(.overDeliveryLimit(limit)) }
         return hazards

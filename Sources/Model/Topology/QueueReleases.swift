@@ -33,8 +33,8 @@ struct QueueReleases: Sendable {
 
     /// The major and minor number of a version such as "4.2.1". A number that is missing or unreadable counts as 0.
     private static func release(_ version: String) -> Release {
-        let parts = version.split(separator: ".").map { Int($0) ?? 0 } + [0, 0]
-        return (parts[0], parts[1])
+        let numbers: [Int] = version.split(separator: ".").map { Int($0) ?? 0 }
+        return (major: numbers.first ?? 0, minor: numbers.dropFirst().first ?? 0)
     }
 
     private static func isVersion(_ version: String, from oldest: Release, to newest: Release) -> Bool {
@@ -43,12 +43,12 @@ struct QueueReleases: Sendable {
 
     private var knownVersions: [String] { [version] + members.compactMap(\.version) }
 
-    /// Whether the broker is RabbitMQ and any node is known to run that release or a later one.
+    /// Whether the broker is RabbitMQ and any node is known to run release `major.minor` or a later one.
     func mayRun(atLeast major: Int, _ minor: Int) -> Bool {
         product == .rabbitMQ && knownVersions.contains { Self.release($0) >= (major, minor) }
     }
 
-    /// Whether the broker is RabbitMQ and any node is known to run an earlier release.
+    /// Whether the broker is RabbitMQ and any node is known to run a release before `major.minor`.
     func mayRun(before major: Int, _ minor: Int) -> Bool {
         product == .rabbitMQ && knownVersions.contains { Self.release($0) < (major, minor) }
     }
@@ -56,6 +56,7 @@ struct QueueReleases: Sendable {
     /// A member that may run a release before `major.minor`; nil if there is none. A member that is known to be older
     /// is preferred to one whose release is unknown.
     func member(before major: Int, _ minor: Int) -> (node: String, version: String?)? {
+        // An unknown version is read as release 0.0, so it counts as older.
         let olderMembers = members.filter { Self.release($0.version ?? "") < (major, minor) }
         return olderMembers.first { $0.version != nil } ?? olderMembers.first
     }

@@ -71,7 +71,8 @@ package struct Route: Hashable, Sendable {
             var isCertainlyRouted = false
             var mayBeRouted = false
             for (binding, certainlyMatches) in currentExchange.bindings(matching: keys, headers: headers) {
-                let isWithinLimit = queues.count < limit && certaintyByExchange.count / 2 < limit
+                let exchangeCount = certaintyByExchange.count
+                let isWithinLimit = queues.count < limit && exchangeCount / 2 < limit
                 guard isWithinLimit else {
                     isComplete = false
                     return

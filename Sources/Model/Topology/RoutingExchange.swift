@@ -3,9 +3,9 @@ package import WarrenManagementModel
 
 /// An exchange with the bindings that lead from it.
 package final class RoutingExchange: Sendable {
-    /// The exchange as the broker lists it.
     package let info: ExchangeInfo
-    /// The type by which it routes. A delayed exchange names that type in an argument.
+    /// The exchange type that determines the routing. For an `x-delayed-message` exchange, this is its
+    /// `x-delayed-type`.
     package let type: String
     /// Its alternate exchange, from its arguments or its policy.
     package let alternate: String?
@@ -21,7 +21,9 @@ package final class RoutingExchange: Sendable {
         self.info = info
         self.alternate = alternate
         self.bindings = bindings
-        type = (info.type == "x-delayed-message" ? info.arguments["x-delayed-type"]?.stringValue : info.type) ?? ""
+        let isDelayed = info.type == "x-delayed-message"
+        let routingType = isDelayed ? info.arguments["x-delayed-type"]?.stringValue : info.type
+        type = routingType ?? ""
     }
 
     var isBuiltIn: Bool { Self.builtInTypes.contains(info.type ?? "") }
@@ -44,7 +46,8 @@ package final class RoutingExchange: Sendable {
             } else if let headers, type == "headers" {
                 [(indices: indicesOfBindings(matching: headers), isCertain: true)]
             } else if headers != nil, type == "fanout" {
-                // Headers are known when one message is traced, and a trace shows every binding that it follows.
+                // Headers are passed only to trace one message for the user. A trace shows every binding that the
+                // message follows, even several to the same destination.
                 [(indices: Array(bindings.indices), isCertain: true)]
             } else {
                 // Any destination may be reached. That is certain only for a `#` binding or a fanout exchange.
@@ -112,7 +115,7 @@ private struct BindingIndex {
     private static let oneWord = Word("*".utf8)
     private static let anyWords = Word("#".utf8)
 
-    /// The first binding to each queue or exchange.
+    /// For each queue or exchange that is bound, the index of the first binding that leads to it.
     private(set) var onePerDestination: [Int] = []
     /// The nodes of the tree. The first one is the root.
     private var branches = [Branch()]
@@ -166,7 +169,8 @@ private struct BindingIndex {
         return activeBranches.sorted().map { branches[$0].bindings }
     }
 
-    /// The branches that one word of a key leads to: by itself, by `*`, or by staying in a `#`.
+    /// The branches that matching `word` leads to: the child for that exact word, the child for `*`, and this branch
+    /// itself if it stands for `#`, which can match further words.
     private func nextBranches(from branchIndex: Int, for word: Word) -> [Int] {
         let branch = branches[branchIndex]
         return [

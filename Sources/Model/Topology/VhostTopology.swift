@@ -5,14 +5,13 @@ package final class VhostTopology: Sendable {
     /// The maximum number of queues that are collected for the route of a dead letter.
     private static let maxDeadLetterTargets = 100
 
-    /// The name of the virtual host.
     package let vhost: String
     private let broker: EndpointCapabilities
     private let routing: RoutingTable
     /// The queues with their effective policy definitions.
     private let queues: [ExactName: QueueInfo]
 
-    /// Applies the policies to the queues and exchanges, as this release of the broker does.
+    /// Creates the topology, and applies `policies` to the queues and exchanges by the rules of the broker's release.
     package init(
         vhost: String, on broker: EndpointCapabilities, queues: [QueueInfo], exchanges: [ExchangeInfo],
         bindings: [BindingInfo], policies: [PolicyInfo]
@@ -46,7 +45,7 @@ package final class VhostTopology: Sendable {
     /// Whether the user is an administrator, or the broker has no users.
     package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
 
-    /// What a queue does with messages; nil if there is no such queue.
+    /// The rules by which a queue keeps, drops or dead-letters messages; nil if there is no such queue.
     package func behaviour(of queue: ExactName) -> QueueBehaviour? {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
     }
@@ -82,7 +81,7 @@ package final class VhostTopology: Sendable {
 
     /// The bindings that lead to a queue or an exchange, without those of the default exchange.
     package func bindings(to name: String, isQueue: Bool) -> [BindingInfo] {
-        guard !isQueue else { return routing.bindingsToQueue[QueueID(vhost: vhost, name: name)] ?? [] }
+        if isQueue { return routing.bindingsToQueue[QueueID(vhost: vhost, name: name)] ?? [] }
         let bindingsToExchange = routing.exchanges.values.flatMap(\.bindings).filter {
             $0.destinationType == .exchange && $0.destination.exact == name.exact
         }
@@ -148,6 +147,7 @@ package final class VhostTopology: Sendable {
             if wasUnroutable { continue }
             let becomesUnroutable = after.route.queues.isEmpty && after.route.isComplete
             if becomesUnroutable { return .dropped }
+            // The remaining checks compare the two routes, which requires the old keys.
             guard oldKeys != nil else { continue }
             if after.route.queues.count > before.route.queues.count { return .duplicated }
             let reachesSameQueues =
@@ -159,15 +159,15 @@ package final class VhostTopology: Sendable {
         return .none
     }
 
-    /// Whether a dead letter may go to different queues if its message was published with the name of the queue `start`
-    /// as a routing key, instead of or besides its own key. Further dead-lettering is followed too.
+    /// Whether a message in the queue `start` might be dead-lettered to different queues than before, if it is
+    /// republished with that queue's name among its routing keys. Chains of dead-letter queues are followed too.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
         let nameAsKey = Array(start.queue.name.utf8)
         var pendingQueues = [start]
         var seenQueues = Set([start.queue.name.exact])
         while let queue = pendingQueues.popLast() {
             // Skip a queue that gives its dead letters a fixed routing key.
-            guard let (routeOfAnyKey, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
+            guard let (routeOfAnyKey, fixedKeys) = queue.deadLetterRoute(keys: nil), fixedKeys == nil else { continue }
             let reachedByName = queue.deadLetterRoute(keys: [nameAsKey])?.route.queues ?? []
             // If some destinations are unknown, a redirection cannot be ruled out.
             guard routeOfAnyKey.isComplete else { return true }
@@ -243,10 +243,12 @@ extension QueueBehaviour {
         if queue.consumers == nil, needsConsumerCount {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
         }
-        let nodes = try await members(of: queue, at: endpoint)
+        let nodes = try await nodesWithVersions(for: queue, at: endpoint)
         let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
         guard topology == nil else { return behaviour }
-        let needsTopology = behaviour.hasDeadLetterExchange || behaviour.deliveryLimit?.counting == .lostConnections
+        // Where only lost connections count as failed deliveries, dead letters can arrive already over the limit.
+        let mayGetDeadLettersOverLimit = behaviour.deliveryLimit?.counting == .lostConnections
+        let needsTopology = behaviour.hasDeadLetterExchange || mayGetDeadLettersOverLimit
         guard needsTopology else { return behaviour }
         return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
     }
@@ -260,9 +262,9 @@ extension QueueBehaviour {
         return PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
     }
 
-    /// The nodes from which the releases of a queue's members are taken; empty if the queue is not a RabbitMQ quorum
-    /// queue, or the broker has only one node.
-    private static func members(of queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
+    /// The cluster's nodes, with their versions where these are known. They tell which releases a quorum queue's
+    /// members run. Empty if the queue is not a RabbitMQ quorum queue, or the broker has only one node.
+    private static func nodesWithVersions(for queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
         -> [NodeInfo]
     {
         let broker = try await endpoint.capabilities()

@@ -16,7 +16,7 @@ public struct ByteReader {
     @usableFromInline var next: UnsafeRawPointer
     @usableFromInline var left: Int
 
-    /// Starts at the first byte.
+    /// Creates a reader that borrows `bytes`, which must stay valid while the reader is in use.
     @inlinable @inline(__always)
     public init(_ bytes: UnsafeRawBufferPointer) {
         // An empty buffer may have no address. The stand-in is never read, because no bytes are left.
@@ -32,10 +32,10 @@ public struct ByteReader {
         if self.bytes(offset) == nil { left = 0 }
     }
 
-    /// Number of bytes that are not read yet.
+    /// How many bytes can still be read before the end of the buffer.
     @inlinable public var remaining: Int { left }
 
-    /// The bytes that are not read yet.
+    /// The unread part of the buffer. Accessing it neither copies nor consumes any bytes.
     @inlinable public var rest: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: next, count: left) }
 
     /// Returns the next `count` bytes without copying them, or nil if too few are left or `count` is negative.
@@ -62,19 +62,19 @@ public struct ByteReader {
         }
     }
 
-    /// The next byte.
+    /// Consumes one byte; nil if none is left.
     @inlinable @inline(__always)
     public mutating func uint8() -> UInt8? { integer(.little) }
 
-    /// The number in the next 2 bytes.
+    /// Consumes 2 bytes as a number; nil if fewer are left.
     @inlinable @inline(__always)
     public mutating func uint16(_ order: ByteOrder = .little) -> UInt16? { integer(order) }
 
-    /// The number in the next 4 bytes.
+    /// Consumes 4 bytes as a number; nil if fewer are left.
     @inlinable @inline(__always)
     public mutating func uint32(_ order: ByteOrder = .little) -> UInt32? { integer(order) }
 
-    /// The number in the next 8 bytes.
+    /// Consumes 8 bytes as a number; nil if fewer are left.
     @inlinable @inline(__always)
     public mutating func uint64(_ order: ByteOrder = .little) -> UInt64? { integer(order) }
 }

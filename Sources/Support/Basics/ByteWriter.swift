@@ -38,20 +38,20 @@ public struct ByteWriter {
         }
     }
 
-    /// Copies bytes as they are.
+    /// Copies `count` bytes from `source`, without writing their length first.
     @inlinable @inline(__always)
     public mutating func write(from source: UnsafeRawPointer, count: Int) {
         advance(by: count).copyMemory(from: source, byteCount: count)
     }
 
-    /// Copies bytes as they are.
+    /// Copies the contents of a buffer, without writing its length first.
     @inlinable @inline(__always)
     public mutating func write(_ bytes: UnsafeRawBufferPointer) {
         if let start = bytes.baseAddress { write(from: start, count: bytes.count) }
     }
 }
 
-/// Writing records whose size is not known in advance.
+/// Methods for building a record in an array, for when its size is not known in advance.
 extension [UInt8] {
     /// Appends a number, little-endian.
     @inlinable

@@ -2,7 +2,7 @@
 ///
 /// `nil` means the broker does not provide the figure and is shown as "–"; 0 is a measurement.
 package enum Figures {
-    /// Shown for a number that is not provided.
+    /// The placeholder for a figure that the broker does not report.
     package static let notProvided = "–"
 
     private static let units: [(scale: Int, suffix: String)] = [
@@ -27,6 +27,7 @@ package enum Figures {
         guard let value, value.isFinite else { return notProvided }
         if value <= 0 { return "0" }
         if value < 0.1 { return "<0.1" }
+        // From 9.95 on, one decimal would round to "10.0".
         if value < 9.95 { return decimal(value) }
         return count(Int(exactly: value.rounded()) ?? Int.max)
     }
@@ -60,7 +61,7 @@ package enum Figures {
         return bytes(Int(min(value, 1e15)))
     }
 
-    /// A span of time in four cells: "0.4s", "42s", "12m", "5h", "12d".
+    /// Formats a span of time in at most four characters: "0.4s", "42s", "12m", "5h", "12d".
     package static func age(_ span: Duration?) -> String {
         guard let span else { return notProvided }
         let seconds = max(0, span / .seconds(1))

@@ -3,10 +3,10 @@
 public struct SplitMix64: RandomNumberGenerator, Sendable {
     @usableFromInline var state: UInt64
 
-    /// Starts the sequence that belongs to `seed`.
+    /// Creates a generator. Any seed is valid, including 0.
     public init(seed: UInt64) { state = seed }
 
-    /// The next number of the sequence.
+    /// Advances the state by a fixed step, and scrambles it into 64 random bits.
     @inlinable
     public mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15

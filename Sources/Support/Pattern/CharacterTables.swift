@@ -1,7 +1,8 @@
 import CWarrenPCRE2
 
-/// Tells PCRE2 which bytes are letters, and what their other case is. The Erlang runtime of RabbitMQ 3.10 reads a byte
-/// above ASCII as Latin-1, so `^\w` matches "é", whose first byte is that of "Ã". PCRE2's own tables cover only ASCII.
+/// The tables that tell PCRE2 which bytes are letters, and what their other case is. PCRE2's own tables cover only
+/// ASCII, but RabbitMQ 3.10 treats each higher byte as a Latin-1 character, and Warren does the same. For example,
+/// `^\w` matches "é", because its first UTF-8 byte is the Latin-1 letter "Ã".
 enum CharacterTables {
     // The offsets of the four tables (pcre2_maketables(3); `pcre2_chartables.c` shows them). The table of classes has
     // ten bitmaps with one bit per character. The other tables have one byte per character.

@@ -16,12 +16,10 @@ package struct Pattern: Hashable, Sendable {
     /// The maximum number of steps in one match. That many take up to about ten milliseconds.
     package static let maxSteps = 200_000
 
-    /// Options that change how a pattern matches.
     package struct Options: OptionSet, Hashable, Sendable {
         /// The options as PCRE2's flag bits.
         package let rawValue: UInt32
 
-        /// Creates the options from PCRE2's flag bits.
         package init(rawValue: UInt32) { self.rawValue = rawValue }
 
         /// Matches letters regardless of their case, like `(?i)`.
@@ -48,15 +46,13 @@ package struct Pattern: Hashable, Sendable {
     package struct LimitReached: Error, Hashable, Sendable, CustomStringConvertible {
         /// The pattern as it was written.
         package let pattern: String
-        /// The name that the pattern was matched against.
         package let name: String
 
-        /// A clause that names the pattern and the name.
         package var description: String { "the pattern '\(pattern)' reached the limit of matching on '\(name)'" }
     }
 
-    /// The steps that the matches of one task share, such as those that filter a list. Without a budget, many matches
-    /// just below the limit would add up to minutes.
+    /// A limit on the total steps of many matches, such as those that filter one list. Without it, many matches that
+    /// each stay just below ``Pattern/maxSteps`` could add up to minutes.
     package struct Budget: Sendable {
         /// Each match adds this many steps to the budget, so that an ordinary pattern can filter a list of any length.
         private static let stepsPerMatch = 2_000

@@ -16,16 +16,17 @@ extension WireWriter {
         write(FrameEnd.octet)
     }
 
-    /// Writes a method in a frame.
+    /// Writes a complete method frame: the frame header, the method's id and arguments, and the frame-end octet.
     @inlinable
     public mutating func writeMethodFrame(_ method: some MethodPayload, channel: UInt16) {
         writeFrame(.method, channel: channel) { method.encode(into: &$0) }
     }
 
-    /// Writes a heartbeat.
+    /// Writes a heartbeat frame, which has no payload and is always on channel 0.
     public mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
 
-    /// Writes a content header frame, then the body in frames of at most `frameMax` bytes. 0 means no limit.
+    /// Writes a content header frame, then the body in frames of at most `frameMax` bytes. A `frameMax` of 0 means no
+    /// limit.
     ///
     /// A limit below nine bytes is treated as nine, because a frame has eight bytes of overhead and must carry some
     /// payload.

@@ -40,7 +40,6 @@ package struct BasicQosOK: EmptyMethod, Hashable, Sendable {
 package struct BasicConsume: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 20)
     package var queue: String
-    /// The consumer's name on its channel.
     package var consumerTag: String
     /// Do not deliver messages that this connection published.
     package var noLocal: Bool
@@ -95,7 +94,6 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
 /// `basic.consume-ok` (AMQP 0-9-1 §1.8).
 package struct BasicConsumeOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 21)
-    /// The consumer's name on its channel.
     package var consumerTag: String
 
     package init(consumerTag: String = "") {
@@ -115,7 +113,6 @@ package struct BasicConsumeOK: MethodPayload, Hashable, Sendable {
 /// `basic.cancel` (AMQP 0-9-1 §1.8).
 package struct BasicCancel: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 30)
-    /// The consumer's name on its channel.
     package var consumerTag: String
     /// Whether the peer should send no reply.
     package var noWait: Bool
@@ -141,7 +138,6 @@ package struct BasicCancel: MethodPayload, Hashable, Sendable {
 /// `basic.cancel-ok` (AMQP 0-9-1 §1.8).
 package struct BasicCancelOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 31)
-    /// The consumer's name on its channel.
     package var consumerTag: String
 
     package init(consumerTag: String = "") {

@@ -1,9 +1,9 @@
 /// `connection.start` (AMQP 0-9-1 §1.4).
 package struct ConnectionStart: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 10)
-    /// Major version of the protocol, 0.
+    /// Always 0 in AMQP 0-9-1.
     package var versionMajor: UInt8
-    /// Minor version of the protocol, 9.
+    /// Always 9 in AMQP 0-9-1.
     package var versionMinor: UInt8
     /// The server's properties: product, version, capabilities.
     package var serverProperties: FieldTable
@@ -46,11 +46,9 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 11)
     /// The client's properties: product, version, capabilities.
     package var clientProperties: FieldTable
-    /// The SASL mechanism chosen.
+    /// The SASL mechanism that the client has chosen from those in `connection.start`.
     package var mechanism: String
-    /// The SASL response.
     package var response: [UInt8]
-    /// The locale chosen.
     package var locale: String
 
     package init(
@@ -82,7 +80,6 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
 /// `connection.secure` (AMQP 0-9-1 §1.4).
 package struct ConnectionSecure: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 20)
-    /// The SASL challenge.
     package var challenge: [UInt8]
 
     package init(challenge: [UInt8] = []) {
@@ -102,7 +99,6 @@ package struct ConnectionSecure: MethodPayload, Hashable, Sendable {
 /// `connection.secure-ok` (AMQP 0-9-1 §1.4).
 package struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 21)
-    /// The SASL response.
     package var response: [UInt8]
 
     package init(response: [UInt8] = []) {

@@ -220,7 +220,6 @@ package enum Method: Hashable, Sendable {
         }
     }
 
-    /// Class and method id.
     package var id: MethodID { type(of: payload).id }
 
     /// Writes a method frame's payload: the class and method numbers, then the arguments.

@@ -18,15 +18,15 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
         self.rawValue = rawValue
     }
 
-    /// The method `methodID` of class `classID`.
+    /// Creates an id from the two numbers in the specification, such as 60 and 40 for `basic.publish`.
     @inlinable
     public init(classID: UInt16, methodID: UInt16) { rawValue = UInt32(classID) << 16 | UInt32(methodID) }
 
-    /// Number of the class.
+    /// The number of the method's AMQP class, such as 60 for `basic`.
     @inlinable
     public var classID: UInt16 { UInt16(truncatingIfNeeded: rawValue >> 16) }
 
-    /// Number of the method in its class.
+    /// The number of the method within its class, such as 40 for `basic.publish`.
     @inlinable
     public var methodID: UInt16 { UInt16(truncatingIfNeeded: rawValue) }
 
@@ -43,7 +43,7 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
 
 /// The arguments of one method.
 public protocol MethodPayload {
-    /// Class and method number.
+    /// The two numbers that identify this method on the wire.
     static var id: MethodID { get }
 
     /// Reads the arguments that follow the method id.
@@ -68,10 +68,10 @@ public protocol EmptyMethod: MethodPayload {
 }
 
 extension EmptyMethod {
-    /// Reads no bytes.
+    /// Leaves `reader` untouched, because there are no arguments to read.
     public init(decoding reader: inout WireReader) { self.init() }
 
-    /// Writes no bytes.
+    /// Does nothing, because there are no arguments to write.
     public func encodeArguments(into writer: inout WireWriter) {}
 }
 

@@ -2,7 +2,7 @@
 public enum CopyHeader: String, Sendable {
     /// The `CC` header, which stays in the message, so consumers see its keys.
     case open = "CC"
-    /// The broker removes this header before it delivers the message.
+    /// The `BCC` header, which the broker removes before it delivers the message.
     case blind = "BCC"
 
     /// Recognises a header by its name. Returns nil for any other header.

@@ -1,8 +1,8 @@
 /// The properties of a message (AMQP 0-9-1 §1.8, class basic). A property that is nil is not on the wire.
 public struct BasicProperties: Hashable, Sendable {
-    /// MIME content type.
+    /// The MIME type of the body, such as "application/json".
     public var contentType: String?
-    /// MIME content encoding.
+    /// How the body is encoded, such as "gzip".
     public var contentEncoding: String?
     /// Headers that applications and exchanges read.
     public var headers: FieldTable?
@@ -57,25 +57,25 @@ public struct BasicProperties: Hashable, Sendable {
     public init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())
-        // All properties fit into one word of flags, so a second word is an error.
+        // The `more` bit announces a second word of flags, which is invalid because all properties fit into one.
         guard !flags.contains(.more) else { throw .malformed }
-        if flags.contains(.contentType) { contentType = try reader.readShortText() }
-        if flags.contains(.contentEncoding) { contentEncoding = try reader.readShortText() }
+        if flags.contains(.contentType) { contentType = try reader.readLossyShortString() }
+        if flags.contains(.contentEncoding) { contentEncoding = try reader.readLossyShortString() }
         if flags.contains(.headers) { headers = try reader.readTable() }
         if flags.contains(.deliveryMode) { deliveryMode = try reader.readUInt8() }
         if flags.contains(.priority) { priority = try reader.readUInt8() }
-        if flags.contains(.correlationID) { correlationID = try reader.readShortText() }
-        if flags.contains(.replyTo) { replyTo = try reader.readShortText() }
-        if flags.contains(.expiration) { expiration = try reader.readShortText() }
-        if flags.contains(.messageID) { messageID = try reader.readShortText() }
+        if flags.contains(.correlationID) { correlationID = try reader.readLossyShortString() }
+        if flags.contains(.replyTo) { replyTo = try reader.readLossyShortString() }
+        if flags.contains(.expiration) { expiration = try reader.readLossyShortString() }
+        if flags.contains(.messageID) { messageID = try reader.readLossyShortString() }
         if flags.contains(.timestamp) { timestamp = try reader.readUInt64() }
-        if flags.contains(.type) { type = try reader.readShortText() }
-        if flags.contains(.userID) { userID = try reader.readShortText() }
-        if flags.contains(.appID) { appID = try reader.readShortText() }
-        if flags.contains(.clusterID) { clusterID = try reader.readShortText() }
+        if flags.contains(.type) { type = try reader.readLossyShortString() }
+        if flags.contains(.userID) { userID = try reader.readLossyShortString() }
+        if flags.contains(.appID) { appID = try reader.readLossyShortString() }
+        if flags.contains(.clusterID) { clusterID = try reader.readLossyShortString() }
     }
 
-    /// Writes property flags and properties.
+    /// Writes the flags that say which properties are present, and then those properties (AMQP 0-9-1 §4.2.6.1).
     public func encode(into writer: inout WireWriter) {
         var flags: PropertyFlags = []
         let flagsOffset = writer.count
@@ -119,5 +119,7 @@ public struct BasicProperties: Hashable, Sendable {
 extension WireReader {
     /// Reads a short string as text. Invalid UTF-8 is replaced instead of rejected, because the decoded properties are
     /// meant for people to read.
-    mutating func readShortText() throws(WireError) -> String { String(decoding: try readShortBytes(), as: UTF8.self) }
+    mutating func readLossyShortString() throws(WireError) -> String {
+        String(decoding: try readShortBytes(), as: UTF8.self)
+    }
 }

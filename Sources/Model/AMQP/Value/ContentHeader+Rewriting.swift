@@ -1,8 +1,8 @@
 /// What to do with one header when a message is forwarded.
 public enum HeaderChange: Hashable, Sendable {
-    /// Keep the header.
+    /// Copy the header byte for byte.
     case keep
-    /// Remove the header.
+    /// Leave the header out of the forwarded message.
     case drop
     /// Give the header this name of at most 255 bytes.
     case rename(String)
@@ -40,7 +40,7 @@ extension ContentHeader {
         // Skip the original header table, which `scan` already points to.
         if scan.headers != nil { _ = try reader.readLongBytes() }
 
-        // Write the new table. Its length is known only at the end, so it starts with a placeholder.
+        // Write the new table. Its length is not known yet, so write 0 and overwrite it afterwards.
         let lengthOffset = writer.count
         writer.write(UInt32(0))
         if let headers = scan.headers { try rewriteHeaders(headers, into: &writer, change) }

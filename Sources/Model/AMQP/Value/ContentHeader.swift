@@ -1,12 +1,12 @@
 /// The payload of a content header frame: a message's body size and properties (AMQP 0-9-1 §4.2.6.1).
 public struct ContentHeader: Hashable, Sendable {
-    /// Class of the method that carries the content: 60, basic.
+    /// The AMQP class of the method that carries the content. In practice it is always 60 (`basic`).
     public var classID: UInt16
     /// An unused field that must be 0. RabbitMQ refuses any other value.
     public var weight: UInt16
     /// The size of the body that follows, in bytes.
     public var bodySize: UInt64
-    /// The message's properties.
+    /// The message's content type, headers, delivery mode and so on.
     public var properties: BasicProperties
 
     /// Creates a content header. The class defaults to `basic`.

@@ -6,7 +6,7 @@ public struct ContentHeaderScan {
     public let bodySize: UInt64
     /// The delivery mode: 1 for transient, 2 for persistent, or 0 if the property is absent.
     public let deliveryMode: UInt8
-    /// The priority, if any.
+    /// The `priority` property, or nil if the publisher did not set it.
     public let priority: UInt8?
     /// The message's time to live in milliseconds, as text, or nil if it has none.
     public let expiration: UnsafeRawBufferPointer?
@@ -41,7 +41,7 @@ public struct ContentHeaderScan {
         }
     }
 
-    /// The result of the fast path, for a message whose only property that matters to the broker is its delivery mode.
+    /// Creates the scan of a message that has no properties other than a delivery mode and a content type.
     @inlinable
     init(bodySize: UInt64, deliveryMode: UInt8) {
         self.bodySize = bodySize
@@ -53,12 +53,12 @@ public struct ContentHeaderScan {
         hasAddresses = false
     }
 
-    /// The general path. It reads the properties that `flags` marks as present, in their order on the wire, and skips
-    /// those that the broker does not need. `properties` must be positioned just after the flags.
+    /// Reads the properties that `flags` marks as present, in their order on the wire, and skips those that the broker
+    /// does not need. `properties` must be positioned just after the flags.
     @usableFromInline
     init(bodySize: UInt64, flags: PropertyFlags, properties: WireReader) throws(WireError) {
         var reader = properties
-        // All properties fit into one word of flags, so a second word is an error.
+        // The `more` bit announces a second word of flags, which is invalid because all properties fit into one.
         guard !flags.contains(.more) else { throw .malformed }
         self.bodySize = bodySize
         if flags.contains(.contentType) { _ = try reader.readShortBytes() }

@@ -31,7 +31,7 @@ extension WireReader {
         return try FieldTable(&inner, depth: 0)
     }
 
-    /// A long string's bytes, copied.
+    /// Reads a long string, and returns a copy of its bytes.
     /// - Throws: `truncated` if the bytes end too early.
     public mutating func readLongByteArray() throws(WireError) -> [UInt8] { Array(try readLongBytes()) }
 }
@@ -40,7 +40,7 @@ extension WireWriter {
     /// Writes a field table: a four-byte length, then the pairs.
     public mutating func write(_ table: FieldTable) { writeSized { table.encodePairs(into: &$0) } }
 
-    /// Writes a long string.
+    /// Writes a long string: a four-byte length, then the bytes.
     public mutating func write(long bytes: [UInt8]) { bytes.withUnsafeBytes { writeLongBytes($0) } }
 
     /// Writes a four-byte length, followed by whatever `content` writes.

@@ -20,16 +20,16 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// The maximum size of an encoded table in bytes, so that the table and its method fit into one frame of 128 KiB.
     public static let byteLimit = 130_000
 
-    /// All pairs, in order.
+    /// The pairs in the order in which they are encoded.
     public private(set) var pairs: [Pair] = []
 
     /// An empty table.
     public init() {}
 
-    /// A table of these pairs.
+    /// Creates a table that keeps the pairs in this order, even if a name occurs twice.
     public init(_ pairs: [Pair]) { self.pairs = pairs }
 
-    /// A table of these pairs.
+    /// Creates a table whose pairs are in the order of the literal.
     public init(dictionaryLiteral elements: (String, FieldValue)...) {
         pairs = elements.map { name, value in Pair(name: name, value: value) }
     }
@@ -58,13 +58,14 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         let sortedIndices = pairs.indices.sorted { left, right in
             let leftName = pairs[left].name.utf8
             let rightName = pairs[right].name.utf8
-            return leftName.elementsEqual(rightName) ? left < right : leftName.lexicographicallyPrecedes(rightName)
+            if leftName.elementsEqual(rightName) { return left < right }
+            return leftName.lexicographicallyPrecedes(rightName)
         }
         pairs = sortedIndices.map { pairs[$0] }
     }
 
-    /// The limit that the table exceeds, as text for an error message; nil if the table is valid. The limits are on its
-    /// nesting depth, the length of its names and its encoded size.
+    /// An error text if the table is nested too deeply, has a name that is too long, or is too large when encoded. Nil
+    /// if the table is valid.
     ///
     /// An invalid table cannot be sent, and could not be decoded from disk after a restart. Only tables that were
     /// converted from JSON can be invalid.

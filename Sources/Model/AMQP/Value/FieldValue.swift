@@ -1,39 +1,39 @@
 /// A value in a field table. Each case names the letter that marks its type on the wire. The letters follow RabbitMQ,
 /// which differs from the specification (RabbitMQ, "AMQP 0-9-1 Errata" §3).
 public enum FieldValue: Hashable, Sendable {
-    /// `t`.
+    /// Marked on the wire by the letter `t`.
     case boolean(Bool)
-    /// `b`.
+    /// Marked on the wire by the letter `b`.
     case int8(Int8)
-    /// `B`.
+    /// Marked on the wire by the letter `B`.
     case uint8(UInt8)
-    /// `s`, which RabbitMQ uses for a 16-bit integer rather than a short string.
+    /// Marked on the wire by the letter `s`, which the specification uses for a short string instead.
     case int16(Int16)
-    /// `u`.
+    /// Marked on the wire by the letter `u`.
     case uint16(UInt16)
-    /// `I`.
+    /// Marked on the wire by the letter `I`.
     case int32(Int32)
-    /// `i`.
+    /// Marked on the wire by the letter `i`.
     case uint32(UInt32)
-    /// `l`. Like RabbitMQ, the decoder also accepts `L`.
+    /// Marked on the wire by the letter `l`. Like RabbitMQ, the decoder also accepts `L`.
     case int64(Int64)
-    /// `f`.
+    /// Marked on the wire by the letter `f`.
     case float(Float)
-    /// `d`.
+    /// Marked on the wire by the letter `d`.
     case double(Double)
-    /// `D`: a scale and an unscaled value.
+    /// The integer divided by 10 to the power of `scale`. Marked on the wire by the letter `D`.
     case decimal(scale: UInt8, UInt32)
-    /// `S`: bytes, most often text.
+    /// A long string, which usually holds text. Marked on the wire by the letter `S`.
     case bytes([UInt8])
-    /// `A`.
+    /// Marked on the wire by the letter `A`.
     case array([FieldValue])
-    /// `T`: seconds since 1970.
+    /// Seconds since 1970. Marked on the wire by the letter `T`.
     case timestamp(UInt64)
-    /// `F`.
+    /// Marked on the wire by the letter `F`.
     case table(FieldTable)
-    /// `x`: bytes that are not text.
+    /// Bytes that are not text. Marked on the wire by the letter `x`.
     case binary([UInt8])
-    /// `V`: nothing.
+    /// The absence of a value. Marked on the wire by the letter `V`.
     case void
 
     /// Whether two values have the same type and value. A NaN equals itself: otherwise a binding with a NaN argument

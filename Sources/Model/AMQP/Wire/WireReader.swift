@@ -18,10 +18,10 @@ public enum WireError: Error, Equatable, Sendable {
 public struct WireReader {
     @usableFromInline var reader: ByteReader
 
-    /// Bytes not read yet.
+    /// The number of bytes that have not been read yet.
     @inlinable public var remaining: Int { reader.remaining }
 
-    /// Starts at the first byte.
+    /// Creates a reader that does not copy `bytes`, so they must stay valid while it is in use.
     @inlinable
     public init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
 
@@ -61,7 +61,7 @@ public struct WireReader {
         try readBytes(Int(try readUInt32()))
     }
 
-    /// A short string as text.
+    /// Reads a one-byte length, and then that many bytes as UTF-8.
     /// - Throws: `truncated` if the bytes end too early, and `notText` if they are not UTF-8.
     public mutating func readShortString() throws(WireError) -> String {
         let bytes = try readShortBytes()
@@ -71,7 +71,7 @@ public struct WireReader {
         return text
     }
 
-    /// The next `count` bytes.
+    /// Reads the next `count` bytes without copying them.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
     public mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {

@@ -96,7 +96,7 @@ public struct WireWriter: ~Copyable {
     @inlinable @inline(__always)
     public mutating func write(_ value: UInt64) { writeInteger(value) }
 
-    /// Copies bytes as they are.
+    /// Appends the bytes without a length prefix.
     @inlinable @inline(__always)
     public mutating func write(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress, bytes.count > 0 else { return }
@@ -125,6 +125,7 @@ public struct WireWriter: ~Copyable {
         text.withUTF8 { bytes in
             var count = min(bytes.count, 255)
             if count < bytes.count {
+                // Move the cut back to the start of a scalar.
                 while count > 0, UTF8.isContinuation(bytes[count]) { count -= 1 }
             }
             writeShortBytes(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(bytes)[..<count]))

@@ -70,7 +70,6 @@ package protocol Administering: Sendable {
 package struct ExchangeSettings: Hashable, Sendable {
     /// "direct", "fanout", "topic", "headers" or a plugin's type.
     package var type: String
-    /// Whether its definition survives a restart.
     package var durable: Bool
     /// Whether the exchange is deleted when its last binding is removed.
     package var autoDelete: Bool
@@ -94,7 +93,6 @@ package struct ExchangeSettings: Hashable, Sendable {
 
 /// The settings that a queue is declared with.
 package struct QueueSettings: Hashable, Sendable {
-    /// Whether its definition survives a restart.
     package var durable: Bool
     /// Whether the queue is deleted when its last consumer leaves.
     package var autoDelete: Bool
@@ -103,7 +101,8 @@ package struct QueueSettings: Hashable, Sendable {
     /// The node on which to declare the queue, as if the client were connected there; `nil` for the endpoint's node.
     package var node: String?
 
-    /// Its type, kept as the argument `x-queue-type`; `nil` leaves the choice to the broker (classic by default).
+    /// The queue's type, which is stored in the argument `x-queue-type`. Nil leaves the choice to the broker, whose
+    /// default is classic.
     package var type: QueueType? {
         get { arguments["x-queue-type"]?.stringValue.map(QueueType.init(rawValue:)) }
         set { arguments["x-queue-type"] = newValue.map { .string($0.rawValue) } }

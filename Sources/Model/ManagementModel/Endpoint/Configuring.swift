@@ -30,8 +30,9 @@ package protocol Configuring: Sendable {
     /// - Throws: `notFound` if the vhost does not exist.
     func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions
 
-    /// Adds definitions to the broker, or their exchanges, queues, bindings, policies and parameters to one vhost.
-    /// Settings and policies replace those of the same name. Existing exchanges and queues are left unchanged.
+    /// Imports definitions. If `vhost` is given, only their exchanges, queues, bindings, policies and parameters are
+    /// imported, all into that vhost. Settings and policies replace those of the same name. Existing exchanges and
+    /// queues are left unchanged.
     /// - Throws: `refused` if an item is invalid, in which case nothing has changed. After any other error some items
     ///   may have been added, and repeating the call adds the rest.
     func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
@@ -39,7 +40,7 @@ package protocol Configuring: Sendable {
 
 /// Default implementations for a broker without plugins, whose only parameters are limits and operator policies.
 extension Configuring {
-    /// The limits of vhosts and the operator policies, in the form of parameters.
+    /// Returns the vhost limits and the operator policies, converted to runtime parameters.
     package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
         try await settings([.vhostLimit, .operatorPolicy], vhost: vhost, name: nil).parameters
     }
@@ -54,12 +55,13 @@ extension Configuring {
         try await clear(oldIDs.filter { !newIDs.contains($0) })
     }
 
-    /// Removes the settings that the parameter stands for.
+    /// Removes the vhost limits or the operator policy that this runtime parameter represents.
     package func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError) {
         try await clear(try await settingIDs(component: component, id))
     }
 
-    /// The IDs of the settings that a stored parameter stands for; empty if there is no such parameter.
+    /// The IDs of the vhost limits or the operator policy that a stored runtime parameter represents; empty if there is
+    /// no such parameter.
     private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
         let parameters = try await runtimeParameters(vhost: id.vhost)
         let parameter = parameters.first { $0.component == component && $0.name.exact == id.name.exact }
@@ -98,7 +100,7 @@ package struct Account: Hashable, Sendable {
     /// Whether the user has this name, byte for byte.
     package func isNamed(_ name: String?) -> Bool { name.exact == user.name.exact }
 
-    /// Whether the user sees that a vhost exists, and its limits.
+    /// Whether the user may see a vhost in the list of vhosts, and read its limits.
     package func sees(vhost: String) -> Bool { has(.monitoring) || permittedVhosts.contains(vhost.exact) }
 
     /// Whether the user sees the queues, exchanges, bindings and policies of a vhost.

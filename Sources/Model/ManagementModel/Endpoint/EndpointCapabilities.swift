@@ -4,12 +4,11 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package enum Product: Hashable, Sendable {
         case rabbitMQ
         case lavinMQ
-        /// Another Warren, or the one in this process.
+        /// A Warren broker, either remote or embedded in this process.
         case warren
         /// Another product, by the name that it reports.
         case other(String)
 
-        /// The name for display.
         package var name: String {
             switch self {
             case .rabbitMQ: "RabbitMQ"
@@ -20,7 +19,6 @@ package struct EndpointCapabilities: Hashable, Sendable {
         }
     }
 
-    /// Which broker this is.
     package var product: Product
     /// The product's version, such as "3.10.8"; empty if the broker does not report it.
     package var version: String
@@ -51,8 +49,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package var injectsFaults: Bool
     /// Whether the broker records what happens to its cluster (``TimelineRecording``).
     package var recordsTimeline: Bool
-    /// The console's user; `nil` if the broker does not report it, and for the embedded broker, which allows
-    /// everything.
+    /// The user that the console is logged in as. Nil if the broker does not report it. Also nil for the embedded
+    /// broker, which allows everything.
     package var user: EndpointUser?
 
     /// RabbitMQ's maximum page size (`pagination` in its HTTP API help).

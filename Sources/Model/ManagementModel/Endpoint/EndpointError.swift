@@ -22,9 +22,9 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case noUsableListener(host: String, reason: String)
     /// The operation did not begin, and nothing was changed.
     case notBegun(_ what: String, reason: String)
-    /// The tunnel command of a context has failed, so no request was sent.
+    /// The command that opens a tunnel to the broker has failed, so no request was sent.
     case tunnelFailed(reason: String)
-    /// A context names a user but no source for the password, so no request was sent.
+    /// The saved connection settings (the context) name a user but no source for the password, so no request was sent.
     case passwordMissing
     /// Too many requests (429). `retryAfter` is how long to wait, if the broker says so.
     case throttled(retryAfter: Duration?)
@@ -121,7 +121,8 @@ extension EndpointError: CustomStringConvertible {
         return String(printableCharacters)
     }
 
-    /// The ``message`` without "… did not begin", for a caller that names the operation itself.
+    /// The same as ``message``, except that a ``notBegun(_:reason:)`` error gives only its reason. Use it where the
+    /// text already names the operation.
     package var reason: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 
     /// The same sentence as ``message``.

@@ -5,16 +5,16 @@ package struct EndpointUser: Hashable, Sendable {
     package enum Tag: String, Hashable, Sendable, CaseIterable {
         /// The user can see and change the vhosts in which they have permissions, and their own connections.
         case management
-        /// Can also set policies.
+        /// Like `management`, and the user can also set policies.
         case policymaker
-        /// Can also see nodes and the connections of all users.
+        /// Like `management`, and the user can also see nodes and the connections of all users.
         case monitoring
-        /// Can do everything.
+        /// Includes all other tags.
         case administrator
     }
 
     package var name: String
-    /// Its tags, without those that Warren does not know.
+    /// The user's tags, without those that Warren does not know.
     package var tags: Set<Tag>
     /// Whether the user has the tag `impersonator`, and so may publish with the `user-id` of any user. No other tag
     /// includes that (https://www.rabbitmq.com/docs/validated-user-id).

@@ -30,15 +30,16 @@ public enum Fault: Hashable, Sendable {
 public enum NodeFault: String, Hashable, Sendable, Codable, CaseIterable {
     /// The node's process dies: data that it had not written to the operating system is lost.
     case crash
-    /// The node's machine loses power: unsynced data is lost too, the last batch possibly only in part.
+    /// The node's machine loses power: data that it had not synced to disk is lost. The last batch of writes may be
+    /// lost only in part.
     case powerLoss = "power-loss"
     /// The node freezes, like a process after SIGSTOP.
     case pause
     /// The node continues after `pause`.
     case resume
-    /// All its links are cut.
+    /// All of the node's links to other nodes are cut.
     case isolate
-    /// All its links work again, at full speed.
+    /// All of the node's links work again, at full speed.
     case heal
     /// The node starts again after `crash` or `powerLoss`; a running node is shut down first.
     case restart
@@ -60,7 +61,6 @@ public enum LinkFault: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// The current faults of a cluster: the answer to `GET /api/warren/faults`.
 package struct FaultState: Hashable, Sendable, Codable {
-    /// A node and its state.
     package struct Node: Hashable, Sendable, Codable {
         package var name: String
         package var state: NodeState
@@ -71,7 +71,6 @@ package struct FaultState: Hashable, Sendable, Codable {
         }
     }
 
-    /// A link between two nodes and its faults.
     package struct Link: Hashable, Sendable, Codable {
         /// The names of the two nodes that the link connects, in the order of ``FaultState/nodes``.
         package var between: [String]
@@ -123,7 +122,7 @@ extension Fault: Codable {
         self = .link(ends[0], ends[1], try container.decode(LinkFault.self, forKey: .fault))
     }
 
-    /// Writes the form that `init(from:)` reads.
+    /// Writes `{"node": NAME, "fault": …}` or `{"link": [NAME, NAME], "fault": …}`.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         switch self {

@@ -17,7 +17,8 @@ package enum ChartSubject: Hashable, Sendable {
     case channel(String)
     /// A node, by its name.
     case node(String)
-    /// A queue whose charts cover the last hour. All other subjects, except the overview, cover the last minute.
+    /// A queue, with charts of the last hour instead of the last minute. The only other subject that covers an hour is
+    /// `overview`.
     case queueHour(QueueID)
 
     /// The queue that the charts are about; nil for any other kind of object.

@@ -29,7 +29,6 @@ package protocol Inspecting: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if the queue or exchange does not exist.
     func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo]
 
-    /// One page of the client connections.
     func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo>
 
     func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo>
@@ -38,31 +37,32 @@ package protocol Inspecting: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
     func channel(name: String) async throws(EndpointError) -> ChannelInfo
 
-    /// The consumers of a vhost, or of all that the user may see.
+    /// The consumers of a vhost. If `vhost` is nil, the list covers all vhosts that the user may see.
     func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo]
 
     /// The vhosts that the user may see, sorted by name.
     func vhosts() async throws(EndpointError) -> [VhostInfo]
 
-    /// The policies of a vhost, or of all that the user may see, sorted by vhost and name.
+    /// The policies of a vhost, sorted by vhost and name. If `vhost` is nil, the list covers all vhosts that the user
+    /// may see.
     /// - Throws: ``EndpointError/notFound(_:)`` if the vhost does not exist.
     func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
 
-    /// The operator policies of a vhost, or of all that the user may see; empty if the endpoint has none.
+    /// The operator policies of a vhost, or of all visible vhosts if `vhost` is nil. Empty if the endpoint has none.
     func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
 
-    /// Every queue of a vhost, or of all that the user may see, with its policy and without statistics.
+    /// Every queue of a vhost, or of all visible vhosts if `vhost` is nil. Each has its policy but no statistics.
     func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 
     /// The settings of every queue that the user may see.
     func queueOutlines() async throws(EndpointError) -> [QueueOutline]
 
-    /// The counts of every queue that the user may see, from the management API. ``QueueCounting`` is cheaper where it
-    /// works.
+    /// The message and consumer counts of every queue that the user may see, from the management API. Prefer
+    /// ``QueueCounting`` if the endpoint supports it, because that is cheaper.
     func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry]
 
     /// The queues that hold messages, each with only its name, its message count and the size of its messages.
-    /// ``everyQueue(vhost:)`` lacks these figures. The reply is a tenth of the size of one with full statistics.
+    /// Requesting only these fields makes the reply a tenth of the size of one with full statistics.
     func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 }
 
@@ -116,7 +116,7 @@ extension Inspecting {
         return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
     }
 
-    /// Every exchange of a vhost, or of all that the user may see.
+    /// Reads all pages of exchanges. If `vhost` is nil, they cover all vhosts that the user may see.
     package func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
         try await everyPage(in: vhost, exchanges)
     }
@@ -155,12 +155,12 @@ extension Inspecting {
             reason: "the queue is not empty: \(ready.grouped) ready and \(unacked.grouped) unacknowledged")
     }
 
-    /// Every connection to a vhost, or all that the user may see.
+    /// Reads all pages of connections. If `vhost` is nil, they cover all vhosts that the user may see.
     package func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
         try await everyPage(in: vhost, connections)
     }
 
-    /// Every channel of a vhost, or of all that the user may see.
+    /// Reads all pages of channels. If `vhost` is nil, they cover all vhosts that the user may see.
     package func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
         try await everyPage(in: vhost, channels)
     }

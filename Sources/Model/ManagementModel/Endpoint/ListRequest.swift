@@ -1,7 +1,7 @@
 /// Which exchanges, connections or channels to list, and which page of them. Queues have their own
 /// ``QueuePageRequest``, because there can be so many that the broker must sort them.
 package struct ListRequest: Hashable, Sendable {
-    /// The page, from 1.
+    /// The page number, starting at 1.
     package var page: Int
     /// Items on a page, 1 to ``EndpointCapabilities/largestPage``.
     package var pageSize: Int

@@ -1,7 +1,7 @@
-/// An endpoint that can make cheap requests to single nodes. These requests still work when an unresponsive node makes
-/// all requests for lists hang. They use their own connections, so they never wait for another request.
+/// An endpoint that can make cheap requests to single nodes. They still work when one unresponsive node makes the
+/// management API's lists hang. They use their own connections, so they never wait for another request.
 package protocol NodeAsking: Sendable {
-    /// The other nodes of the cluster whose addresses are known from the last overview.
+    /// The cluster's other nodes, as far as the last overview revealed their addresses.
     var neighbours: [String] { get }
 
     /// Checks whether a node is serving. Pass one of ``neighbours``, or nil for the node that the endpoint is connected
@@ -30,8 +30,8 @@ package protocol NodeAsking: Sendable {
     /// The Raft terms of the quorum queues on a node, from its Prometheus port; nil if the port reports none.
     func terms(on node: String) async -> [QueueID: Int]?
 
-    /// The message counts of the queues that these nodes store or lead, from their Prometheus ports. Nil if none
-    /// answers.
+    /// The message counts of the queues that these nodes store or lead, read from the nodes' Prometheus ports. Nil if
+    /// none of the nodes answers.
     func depths(on nodes: [String]) async -> [QueueCounts.Entry]?
 }
 

@@ -30,9 +30,7 @@ package struct NodeFigures: Sendable {
     /// The figures of a queue: a small part of its ``QueueInfo``, and much faster to collect.
     package struct Queue: Sendable {
         package var id: QueueID
-        /// Messages that wait for a consumer.
         package var ready = 0
-        /// Messages delivered and not yet acknowledged.
         package var unacked = 0
         /// Dead letters that a quorum queue keeps until their target confirms them.
         package var deadLetters = 0
@@ -40,11 +38,10 @@ package struct NodeFigures: Sendable {
         package var readyBytes = 0
         /// Size of the bodies of the unacknowledged messages, bytes.
         package var unackedBytes = 0
-        /// Consumers attached.
         package var consumers = 0
         /// Memory of the queue's entries, bytes.
         package var memory = 0
-        /// Messages published into it.
+        /// The number of messages that have been published to the queue.
         package var published = 0
 
         package init(_ id: QueueID) { self.id = id }
@@ -75,9 +72,7 @@ package struct NodeFigures: Sendable {
     package var queues: [Queue] = []
     /// The node's members of quorum queues, including followers.
     package var replicas: [(queue: QueueID, status: ReplicaStatus)] = []
-    /// Its client connections.
     package var connections: [ConnectionInfo] = []
-    /// The channels of its clients.
     package var channels: [ChannelInfo] = []
 
     /// The figures of a node without queues and clients.

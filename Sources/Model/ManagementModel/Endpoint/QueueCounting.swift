@@ -1,7 +1,8 @@
 /// An endpoint that reports the message counts of all queues at once, at less cost than one sorted page of queues.
 package protocol QueueCounting: Sendable {
-    /// The counts of the queues of a vhost, or of all that the user may see. Nil if this broker has no cheaper way
-    /// than ``Inspecting/queues(_:)``. An unresponsive node is not an error: see ``QueueCounts/missing``.
+    /// The counts of all queues in a vhost, or in all visible vhosts if `vhost` is nil. Returns nil if this broker
+    /// offers nothing cheaper than ``Inspecting/queues(_:)``. An unresponsive node causes no error, but is listed in
+    /// ``QueueCounts/missing``.
     func census(vhost: String?) async throws(EndpointError) -> QueueCounts?
 }
 
@@ -18,8 +19,8 @@ package struct QueueCounts: Hashable, Sendable {
         package var ready: Int?
         /// Messages delivered and not yet acknowledged, 0 to ``QueueCounts/maxCount``.
         package var unacknowledged: Int?
-        /// Ready and unacknowledged messages, plus those that a quorum queue delays or keeps as dead letters, 0 to
-        /// ``QueueCounts/maxCount``.
+        /// All messages, 0 to ``QueueCounts/maxCount``. Besides the ready and unacknowledged ones, this includes the
+        /// delayed messages and pending dead letters of a quorum queue.
         package var total: Int?
         /// The number of consumers, 0 to ``QueueCounts/maxCount``.
         package var consumers: Int?
@@ -29,7 +30,6 @@ package struct QueueCounts: Hashable, Sendable {
         /// How many of the ``delivered`` messages were acknowledged or needed no acknowledgement.
         package var settled: Int?
 
-        /// A queue with the figures that are known.
         package init(
             _ id: QueueID, type: QueueType? = nil, node: String? = nil, ready: Int? = nil, unacknowledged: Int? = nil,
             consumers: Int? = nil
@@ -55,7 +55,6 @@ package struct QueueCounts: Hashable, Sendable {
     package struct Missing: Hashable, Sendable {
         /// The node's name; its address if the name is not known.
         package var node: String
-        /// The reason, for display.
         package var reason: String
 
         package init(node: String, reason: String) {
@@ -73,9 +72,7 @@ package struct QueueCounts: Hashable, Sendable {
     /// therefore be older than the others by this much.
     package static let missingNodesInterval: Duration = .seconds(30)
 
-    /// One entry for each queue.
     package var entries: [Entry]
-    /// Where the counts come from.
     package var source: Source
     /// The nodes whose metrics could not be read, sorted by name.
     package var missing: [Missing]
@@ -99,7 +96,8 @@ extension QueueCounts.Entry {
         total = queue.messages
         guard let stats = queue.messageStats else { return }
         delivered = stats.deliverGet?.value
-        // A delivery that needs no acknowledgement is settled at once. The sum must not trap on a broker's numbers.
+        // A delivery that needs no acknowledgement is settled at once. The sum uses `&+`, so that it cannot trap on
+        // whatever numbers a broker reports.
         let settledCounters = [stats.ack, stats.deliverNoAck, stats.getNoAck]
         settled = settledCounters.reduce(0) { sum, counter in sum &+ (counter?.value ?? 0) }
     }

@@ -1,6 +1,6 @@
 /// Which queues to list, in which order, and which page of them.
 package struct QueuePageRequest: Hashable, Sendable {
-    /// The page, from 1.
+    /// The page number, starting at 1.
     package var page: Int
     /// Queues on a page, 1 to ``EndpointCapabilities/largestPage``.
     package var pageSize: Int
@@ -10,7 +10,6 @@ package struct QueuePageRequest: Hashable, Sendable {
     package var descending: Bool
     /// Only queues whose name contains this (or matches it, with `usesRegex`); empty means all.
     package var nameFilter: String
-    /// Whether the filter is a regular expression.
     package var usesRegex: Bool
     /// Whether the expression matches the bytes of a name, as in RabbitMQ's HTTP API, instead of its characters.
     package var matchesBytes = false
@@ -37,7 +36,8 @@ package struct QueuePageRequest: Hashable, Sendable {
 }
 
 extension QueuePageRequest {
-    /// Requests as many queues as fit on a page, those with the most ready messages first. Nil stands for all vhosts.
+    /// Requests one page of the maximum size, with the queues that have the most ready messages first. A nil `vhost`
+    /// means all vhosts.
     package static func fullest(in vhost: String? = nil) -> QueuePageRequest {
         QueuePageRequest(
             pageSize: EndpointCapabilities.largestPage, sort: .messagesReady, descending: true, vhost: vhost)

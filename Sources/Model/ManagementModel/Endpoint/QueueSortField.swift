@@ -6,17 +6,12 @@ package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
     case state
     case node
     case messages
-    /// By messages waiting.
     case messagesReady = "messages_ready"
-    /// By deliveries not yet acknowledged.
     case messagesUnacknowledged = "messages_unacknowledged"
     case consumers
     case memory
-    /// By messages published into it per second.
     case publishRate = "message_stats.publish_details.rate"
-    /// By deliveries per second.
     case deliverRate = "message_stats.deliver_get_details.rate"
-    /// By acknowledgements per second.
     case ackRate = "message_stats.ack_details.rate"
 
     /// A queue's value of a numeric field; nil if this is a text field, or if the broker did not report the value.

@@ -10,7 +10,8 @@
         self.init(queue.id, number: field?.number(of: queue), text: field?.text(of: queue))
     }
 
-    /// Creates a key from the value of the sort field. Pass neither a number nor a text if the field is not provided.
+    /// Creates a key from the queue's value of the sort field, which is a number or a text. Pass neither if the broker
+    /// did not report the value.
     package init(_ id: QueueID, number: Double? = nil, text: String? = nil) {
         self.id = id
         self.number = number

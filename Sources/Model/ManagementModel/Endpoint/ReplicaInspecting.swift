@@ -7,13 +7,13 @@ package protocol ReplicaInspecting: Sendable {
     /// - Throws: `notFound` if the queue does not exist.
     func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus]
 
-    /// Adds a member on a node.
+    /// Adds `node` to the members of a quorum queue.
     func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError)
 
-    /// Removes the member on a node.
+    /// Removes `node` from the members of a quorum queue.
     func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError)
 
-    /// Moves the leader to the member on a node.
+    /// Makes `node`, which must be a member, the leader of a quorum queue.
     func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError)
 
     /// Moves leaders of quorum queues until they are spread about evenly over the nodes. Returns when the moves have

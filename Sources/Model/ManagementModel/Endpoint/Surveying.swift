@@ -1,4 +1,5 @@
-/// An endpoint that provides what a diagnosis needs besides the usual lists.
+/// An endpoint that provides the extra data needed to diagnose a broker, such as past statistics, memory use and
+/// certificates.
 package protocol Surveying: Sendable {
     /// One queue with its consumers, and the broker's samples of its last ten minutes.
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
@@ -50,7 +51,7 @@ package protocol Surveying: Sendable {
     /// The readers that use the stream protocol; nil without the plugin `rabbitmq_stream_management`.
     func streamReaders() async throws(EndpointError) -> [StreamReader]?
 
-    /// The publishers that use the stream protocol; nil without that plugin.
+    /// The publishers that use the stream protocol; nil without the plugin `rabbitmq_stream_management`.
     func streamPublishers() async throws(EndpointError) -> [StreamPublisher]?
 }
 
@@ -65,6 +66,6 @@ package struct KeptCounters: Hashable, Sendable, Codable {
     /// time have the same index.
     package var figures: [String: [Int]]
 
-    /// Creates the counters. The metrics in `figures` may have different numbers of samples.
+    /// The metrics in `figures` may have different numbers of samples.
     package init(figures: [String: [Int]]) { self.figures = figures }
 }

@@ -5,7 +5,8 @@ package protocol TimelineRecording: Sendable {
     /// previous choice.
     func watch(_ queues: [QueueID]) async throws(EndpointError)
 
-    /// The events and confirms of the last `seconds`, at most ``ClusterTimeline/secondsMax``.
+    /// The events and confirms of the last `seconds` seconds. The timeline goes back at most
+    /// ``ClusterTimeline/secondsMax`` seconds.
     func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline
 }
 
@@ -44,7 +45,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         self.clients = clients
     }
 
-    /// A node and its current state.
     package struct Node: Hashable, Sendable, Codable {
         package var name: String
         package var state: NodeState
@@ -57,7 +57,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
 
     /// A watched queue: its current leader, and its confirms in buckets.
     package struct Queue: Hashable, Sendable, Codable {
-        /// The vhost it lives in.
         package var vhost: String
         package var name: String
         /// "classic", "quorum", or "mirrored" for a classic queue with mirrors.
@@ -70,10 +69,10 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var online: [String]
         /// Time of the beginning of the first bucket, milliseconds.
         package var start: Double
-        /// Publishes confirmed to clients in each bucket of 10 ms, whichever node they publish through.
+        /// The number of publisher confirms in each 10 ms bucket, summed over all nodes.
         package var confirms: [Int]
-        /// When a poll last found the queue without a leader; it may have elected one since. Nil if the queue had a
-        /// leader, or if the timeline does not come from polling.
+        /// The time of the poll that found the queue without a leader. The queue may have elected one since. Nil if the
+        /// poll found a leader, or if the timeline does not come from polling.
         package var leaderlessAt: Double?
 
         package init(
@@ -91,9 +90,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         }
     }
 
-    /// An event in the cluster.
     package struct Event: Hashable, Sendable, Codable {
-        /// The kind of event.
         package enum Kind: String, Hashable, Sendable, Codable {
             /// A node crashed or lost its power, was paused, or stopped.
             case nodeDown = "node_down"
@@ -107,7 +104,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case drained
             /// A node was cut off from the others, or fault injection cut or slowed a link.
             case cut
-            /// The node or link was healed.
+            /// A node or link that was cut off or slowed works normally again.
             case healed
             /// The leader of a queue, or of the metadata, is gone.
             case leaderLost = "leader_lost"
@@ -122,12 +119,12 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case caughtUp = "caught_up"
             /// A replica has lost its data; a new one takes its place.
             case dataLost = "data_lost"
-            /// A mirrored queue has stopped waiting for a synchronised mirror that is down. Until then, publishes to
-            /// the queue had waited for that mirror.
+            /// A mirrored queue has given up on a synchronised mirror that is down, so publishes no longer wait for
+            /// that mirror.
             case mirrorLost = "mirror_lost"
-            /// A console has found a node in the event's `state`, or can no longer tell the node's state.
-            /// If `notBefore` is nil, it is unknown when the state began. If the event names no node, the console has
-            /// lost contact with the whole cluster.
+            /// The console has detected that a node is in the event's `state`, which may be `unknown`. A nil
+            /// `notBefore` means that it is not known when that state began. An event without a node means that the
+            /// console has lost contact with the whole cluster.
             case observed
             /// A node has become a member of the cluster, or is no longer one.
             case joined, removed
@@ -146,7 +143,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var node: String
         /// The queue's vhost, if the event is about a queue.
         package var vhost: String?
-        /// The queue's name.
         package var queue: String?
         /// The leader's term, if the event is about a leader.
         package var term: Int?
@@ -186,7 +182,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
 
     /// Totals of Warren's own publishers and consumers since they began.
     package struct Clients: Hashable, Sendable, Codable {
-        /// Publishes that were confirmed.
         package var confirmed: Int
         /// Confirmed messages that should have reached a consumer by now, but have not.
         package var lost: Int

@@ -3,9 +3,7 @@
 ///
 /// Integers keep their own case, because `x-max-length: 5000` must go back as `5000` and not as `5000.0`.
 package enum JSONValue: Hashable, Sendable {
-    /// `null`.
     case null
-    /// `true` or `false`.
     case bool(Bool)
     /// A number without a fraction that fits 64 bits.
     case integer(Int)
@@ -13,7 +11,7 @@ package enum JSONValue: Hashable, Sendable {
     case number(Double)
     case string(String)
     case array([JSONValue])
-    /// An object. Its order carries no meaning; print it by sorted name.
+    /// An object. Its fields have no order, so sort them by name for output.
     case object([String: JSONValue])
 
     /// The text if this is a string, otherwise nil.
@@ -50,7 +48,6 @@ extension JSONValue: Codable {
         }
     }
 
-    /// Writes the value as it was read.
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         switch self {
@@ -84,14 +81,16 @@ extension JSONValue: CustomStringConvertible {
     /// must replace control characters.
     package var description: String {
         switch self {
-        case .null: "null"
-        case .bool(let value): String(value)
-        case .integer(let value): String(value)
-        case .number(let value): String(value)
-        case .string(let value): value
-        case .array(let values): "[" + values.map(\.description).joined(separator: ", ") + "]"
+        case .null: return "null"
+        case .bool(let value): return String(value)
+        case .integer(let value): return String(value)
+        case .number(let value): return String(value)
+        case .string(let value): return value
+        case .array(let values): return "[" + values.map(\.description).joined(separator: ", ") + "]"
         case .object(let fields):
-            "{" + fields.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ") + "}"
+            let sortedFields = fields.sorted { $0.key < $1.key }
+            let pairs = sortedFields.map { "\($0.key): \($0.value)" }
+            return "{" + pairs.joined(separator: ", ") + "}"
         }
     }
 }

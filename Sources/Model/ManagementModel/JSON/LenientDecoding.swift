@@ -24,8 +24,8 @@ extension KeyedDecodingContainer {
 
     /// The text under `key`, or nil if it is absent, empty or of another type.
     func text(_ key: Key) -> String? {
-        let text: String? = lenient(key)
-        return text?.isEmpty == true ? nil : text
+        let value: String? = lenient(key)
+        return value == "" ? nil : value
     }
 
     /// The text under `key`, unless it is one of Erlang's placeholders for a missing value. Do not use this for a name

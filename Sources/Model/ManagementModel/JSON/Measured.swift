@@ -12,13 +12,14 @@ package struct Measured: Hashable, Sendable {
         self.rate = rate
     }
 
-    /// Adds two measurements, ignoring a missing one. The sum has a rate only if both parts have one, because the rate
-    /// of one part would be mistaken for the whole. The exception is a part whose count is 0, which needs no rate.
+    /// Adds two measurements, ignoring a missing one. If one of them has a non-zero count but no rate, the sum has no
+    /// rate either, because the other's rate would be mistaken for the total.
     package static func sum(_ one: Measured?, _ other: Measured?) -> Measured? {
         guard let one, let other else { return one ?? other }
         let rates = [one, other].compactMap(\.rate)
         let lacksNeededRate = [one, other].contains { $0.rate == nil && $0.value != 0 }
-        let totalRate: Double? = rates.isEmpty || lacksNeededRate ? nil : rates.reduce(0, +)
+        let isRateKnown = !rates.isEmpty && !lacksNeededRate
+        let totalRate: Double? = isRateKnown ? rates.reduce(0, +) : nil
         // A remote broker may report any number, so the sum must not trap on overflow.
         let (value, isTooLarge) = one.value.addingReportingOverflow(other.value)
         return Measured(isTooLarge ? .max : value, rate: totalRate)

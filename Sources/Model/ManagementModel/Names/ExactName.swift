@@ -5,13 +5,10 @@
 /// wrap the names in a `Hashable` type with `@ExactName`. A comparison with `exact` on only one side does not compile.
 @propertyWrapper
 package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
-    /// The name as text.
     package var wrappedValue: String
 
-    /// Wraps a property.
     package init(wrappedValue: String) { self.wrappedValue = wrappedValue }
 
-    /// Creates a name from a literal.
     package init(stringLiteral text: String) { wrappedValue = text }
 
     /// Whether the bytes are the same.

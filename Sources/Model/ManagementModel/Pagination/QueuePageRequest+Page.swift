@@ -36,10 +36,11 @@ extension QueuePageRequest {
 }
 
 extension [Int] {
-    /// The maximum number of partitioning steps. A limit is needed because partitioning makes no progress among equal
-    /// elements.
+    /// The most rounds of quickselect in `sort(only:by:)`. Without a limit, it would never finish on equal elements,
+    /// which partitioning cannot separate.
     private static var maxPartitionRounds: Int { 64 }
-    /// Partitioning stops once the part left to sort is at most this many times as long as the requested range.
+    /// Quickselect switches to a plain sort once the remaining part is at most this many times as long as the requested
+    /// range.
     private static var sortedPartFactor: Int { 4 }
 
     /// Sorts just enough that the positions in `range` hold the same elements as after a full sort (quickselect).

@@ -9,7 +9,7 @@ package enum OperatorPolicy {
         guard let own, own >= 0, let limit else { return true }
         return switch setting {
         case "queue-version": true
-        case "target-group-size": limit > own
+        case "target-group-size": limit > own  // Here the larger value wins.
         default: limit >= 0 && limit < own
         }
     }

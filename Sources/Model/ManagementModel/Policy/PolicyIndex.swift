@@ -2,8 +2,8 @@ import WarrenPattern
 
 /// The policies that a broker lists: which of them apply to an object, and the settings that result.
 ///
-/// Pass in queues that were listed without statistics, because with statistics RabbitMQ keeps reporting a queue's
-/// former policy for several seconds (findings/queue-reports-its-old-policy.sh).
+/// Pass in queues that were listed without statistics. A list with statistics keeps showing a queue's former policy for
+/// several seconds on RabbitMQ (findings/queue-reports-its-old-policy.sh).
 package final class PolicyIndex {
     /// Identifies the policies that compete with each other: a vhost's ordinary policies, or its operator policies.
     private struct Group: Hashable {
@@ -31,12 +31,14 @@ package final class PolicyIndex {
 
         let emptyRanking = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
         // Insert the highest priority first, so that each insertion is a cheap append to the ranking.
-        let highestFirst = policies.sorted {
-            $0.priority == $1.priority ? $0.name < $1.name : $0.priority > $1.priority
+        let highestFirst = policies.sorted { left, right in
+            if left.priority != right.priority { return left.priority > right.priority }
+            return left.name < right.name
         }
         for policy in highestFirst {
             let group = Group(vhost: policy.vhost, isOperator: policy.isOperator)
-            if let patternError = rankings[group, default: emptyRanking].insert(policy, as: policy) {
+            let patternError = rankings[group, default: emptyRanking].insert(policy, as: policy)
+            if let patternError {
                 ignore(policy, cause: "the pattern '\(policy.pattern)' cannot be read: \(patternError)")
             }
         }
@@ -71,8 +73,8 @@ package final class PolicyIndex {
         queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
     }
 
-    /// Like ``definition(of:)``, but assumes that every operator policy in ``ignoredPolicies`` applies to the queue
-    /// too.
+    /// The settings of a queue's policies in the worst case. Operator policies whose patterns could not be evaluated
+    /// (``ignoredPolicies``) are assumed to apply to the queue too.
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
         let knownSettings = definition(of: queue)
         let isReportedByBroker = queue.effectivePolicyDefinition != nil

@@ -6,13 +6,12 @@ package struct PolicyRank: Comparable, Sendable {
     let name: String
     let priority: Int
 
-    /// Creates the rank of the policy with this name and priority. Names are compared by their bytes.
     package init(name: String, priority: Int) {
         self.name = name
         self.priority = priority
     }
 
-    /// Whether the left policy wins.
+    /// Whether the left policy takes precedence, so that sorting puts the winning policy first.
     package static func < (left: PolicyRank, right: PolicyRank) -> Bool {
         if left.priority != right.priority { return left.priority > right.priority }
         return left.name.utf8.lexicographicallyPrecedes(right.name.utf8)
@@ -21,7 +20,7 @@ package struct PolicyRank: Comparable, Sendable {
 
 /// Policies that compete for the objects of one vhost. Operator policies have a ranking of their own.
 ///
-/// `Value` is the caller's form of a policy.
+/// `Value` is whatever the caller stores for each policy, and gets back from lookups.
 package struct PolicyRanking<Value> {
     private struct Entry {
         let value: Value
@@ -49,7 +48,6 @@ package struct PolicyRanking<Value> {
         self.skipsByPrefix = skipsByPrefix
     }
 
-    /// The number of policies.
     package var count: Int { entries.count }
 
     /// The policy with exactly this name.

@@ -1,4 +1,4 @@
-/// The settings that each type of queue has, in one release of RabbitMQ.
+/// Which policy settings each queue type supports, in one release of RabbitMQ.
 ///
 /// If a policy has a setting that a queue type does not support, the whole policy is ignored for queues of that type
 /// (RabbitMQ, `rabbit_queue_type:is_policy_applicable`).
@@ -13,12 +13,12 @@ package enum PolicyTable: Sendable {
 
     /// Whether queues of this type do not support a policy setting. An unknown setting counts as supported.
     package func type(_ type: QueueType, lacks setting: String) -> Bool {
-        guard let supportingTypes = types(with: setting) else { return false }
+        guard let supportingTypes = types(supporting: setting) else { return false }
         return !supportingTypes.contains(type)
     }
 
     /// The queue types that support a setting; nil if all do.
-    private func types(with setting: String) -> [QueueType]? {
+    private func types(supporting setting: String) -> [QueueType]? {
         switch setting {
         case "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-failure", "ha-promote-on-shutdown", "queue-mode",
             "max-priority", "queue-master-locator":

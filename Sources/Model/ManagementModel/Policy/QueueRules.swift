@@ -21,9 +21,9 @@ package struct QueueRules: Hashable, Sendable {
     private let type: QueueType?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
-    /// Whether the queue can have limits or dead-lettering settings. If not, they are reported as nil without a lookup.
-    /// It is false for a stream, whose limits remove whole segments instead of messages. It is also false for the many
-    /// queues without any settings, which saves time.
+    /// If this is false, all limits and dead-letter settings are reported as nil without a lookup. It is false for a
+    /// stream, whose limits remove whole segments instead of messages. To save time, it is also false for a queue
+    /// without any settings.
     private let hasQueueSettings: Bool
 
     /// The rules of a queue, with the settings of its policies as the broker reports them.
@@ -45,13 +45,13 @@ package struct QueueRules: Hashable, Sendable {
     /// If both an argument and a policy have the setting, the argument normally wins. For a limit, the smaller value
     /// wins, and a negative value means no limit.
     package func source(of setting: String) -> Source? {
-        guard let policyValue = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
-        guard let argumentValue = arguments["x-" + setting] else { return .policy }
+        let argumentName = "x-" + setting
+        guard let policyValue = policy[setting] else { return arguments[argumentName] == nil ? nil : .argument }
+        guard let argumentValue = arguments[argumentName] else { return .policy }
         // This is the one setting for which the policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
         if setting == "overflow", type == .quorum { return .policy }
-        guard Self.limits.contains(setting), let policyLimit = policyValue.integerValue, policyLimit >= 0 else {
-            return .argument
-        }
+        guard Self.limits.contains(setting) else { return .argument }
+        guard let policyLimit = policyValue.integerValue, policyLimit >= 0 else { return .argument }
         guard let argumentLimit = argumentValue.integerValue, argumentLimit >= 0 else { return .policy }
         return argumentLimit <= policyLimit ? .argument : .policy
     }
@@ -64,7 +64,7 @@ package struct QueueRules: Hashable, Sendable {
 
     /// The maximum number of ready messages.
     package var maxLength: Int? { limit("max-length") }
-    /// The largest size of the ready messages together, bytes.
+    /// The maximum total size of the ready messages, in bytes.
     package var maxBytes: Int? { limit("max-length-bytes") }
     /// How long a message may wait, milliseconds.
     package var messageTTL: Int? { limit("message-ttl") }

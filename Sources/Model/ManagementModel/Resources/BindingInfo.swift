@@ -3,7 +3,6 @@ package struct BindingInfo: Hashable, Sendable, Codable {
     /// What a binding can lead to.
     package enum Destination: String, Hashable, Sendable, Codable, CaseIterable {
         case queue
-        /// Another exchange.
         case exchange
     }
 

@@ -1,29 +1,25 @@
 /// One channel: an item of `/api/channels`, or `/api/channels/NAME` with its consumers.
 package struct ChannelInfo: Hashable, Sendable, Codable {
-    /// Its name, "HOST:PORT -> HOST:PORT (NUMBER)".
+    /// The name has the form "HOST:PORT -> HOST:PORT (NUMBER)".
     package var name: String
-    /// Its number on its connection.
+    /// The channel's number within its connection.
     package var number: Int?
     /// The vhost of its connection.
     package var vhost: String?
     /// The user of its connection.
     package var user: String?
-    /// The node it is connected to.
     package var node: String?
     /// "running", "idle", "flow", "closing" …
     package var state: String?
-    /// Whether publishes are confirmed.
+    /// Whether the channel is in confirm mode (`confirm.select`).
     package var confirm: Bool?
-    /// Whether it is in transaction mode.
     package var transactional: Bool?
     package var consumerCount: Int?
     /// The prefetch of consumers that start from now on; 0 means without limit.
     package var prefetchCount: Int?
     /// The prefetch of all its consumers together; 0 means without limit.
     package var globalPrefetchCount: Int?
-    /// Deliveries not yet acknowledged.
     package var messagesUnacknowledged: Int?
-    /// Publishes not yet confirmed.
     package var messagesUnconfirmed: Int?
     /// Publishes of the open transaction.
     package var messagesUncommitted: Int?
@@ -31,7 +27,6 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
     package var acksUncommitted: Int?
     /// When the channel became idle, in the broker's own time format.
     package var idleSince: String?
-    /// Its counters and rates.
     package var messageStats: MessageStats?
     package var connectionDetails: ChannelDetails?
     /// Its consumers. The broker includes them only when a single channel is requested.
@@ -75,8 +70,8 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
         idleSince = container.text(.idleSince)
         messageStats = container.lenient(.messageStats)
         connectionDetails = container.lenient(.connectionDetails)
-        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
-        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
+        // A shovel or a federation link inside the broker has no peer host, and reports "none" as its user, which
+        // `word` turns into nil. For other clients, "none" could be a real user, so `text` keeps it.
         user = connectionDetails?.peerHost == nil ? container.word(.user) : container.text(.user)
         consumerDetails = container.lenient(.consumerDetails)
     }

@@ -2,7 +2,7 @@
 package struct ClientIdentity: Hashable, Sendable {
     /// The broker's name for the connection.
     package let connection: String
-    /// The name that the client has given its connection, or else its library.
+    /// The name that the client has given its connection. Without one, this is the name of its client library.
     package let name: String?
     package let user: String?
     package let host: String?

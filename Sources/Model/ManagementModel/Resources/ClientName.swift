@@ -2,7 +2,7 @@
 package struct ClientName: Hashable, Sendable {
     /// The name that the application gave to its connection.
     package var given: String?
-    /// The library that it uses, such as "Bunny".
+    /// The client library, such as "Bunny".
     package var product: String?
 
     /// Creates a name. An empty text counts as missing, and so does "undefined", which RabbitMQ reports for a client
@@ -22,7 +22,6 @@ package struct ClientName: Hashable, Sendable {
 }
 
 extension ConnectionInfo {
-    /// How the client identifies itself.
     package var client: ClientName { ClientName(properties: clientProperties) }
 
     /// The client's address and port.

@@ -4,11 +4,9 @@
 package struct ConnectionInfo: Hashable, Sendable, Codable {
     /// Its name, "HOST:PORT -> HOST:PORT". A request to close the connection uses this name.
     package var name: String
-    /// The vhost it opened.
     package var vhost: String?
     /// The user it authenticated as.
     package var user: String?
-    /// The node it is connected to.
     package var node: String?
     /// "starting", "tuning", "opening", "running", "flow", "blocking", "blocked", "closing" or "closed".
     package var state: String?
@@ -16,7 +14,6 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var `protocol`: String?
     /// How it authenticated: "PLAIN", "AMQPLAIN", "EXTERNAL" …
     package var authMechanism: String?
-    /// Whether it is encrypted.
     package var ssl: Bool?
     /// The version of TLS: "tlsv1.2" or "tlsv1.3".
     package var sslProtocol: String?
@@ -26,11 +23,9 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var peerCertIssuer: String?
     /// The validity period of the client's certificate.
     package var peerCertValidity: String?
-    /// The client's address.
     package var peerHost: String?
-    /// The client's port.
     package var peerPort: Int?
-    /// Open channels.
+    /// The number of open channels.
     package var channels: Int?
     /// The largest channel number agreed on.
     package var channelMax: Int?
@@ -92,8 +87,8 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
         peerCertIssuer = container.text(.peerCertIssuer)
         peerCertValidity = container.text(.peerCertValidity)
         peerHost = container.word(.peerHost)
-        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
-        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
+        // A shovel or a federation link inside the broker has no peer host, and reports "none" as its user, which
+        // `word` turns into nil. For other clients, "none" could be a real user, so `text` keeps it.
         user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
         channels = container.count(.channels)

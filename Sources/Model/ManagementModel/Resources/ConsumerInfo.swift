@@ -1,12 +1,11 @@
 /// One consumer of a queue: an item of `/api/consumers`, or of `consumer_details` of a queue or a channel.
 package struct ConsumerInfo: Hashable, Sendable, Codable {
-    /// Its tag, unique within its channel.
+    /// The tag is unique only within its channel.
     package var consumerTag: String
-    /// The queue it consumes.
     package var queue: ObjectID?
     /// How many deliveries it may hold unacknowledged; 0 means without limit.
     package var prefetchCount: Int?
-    /// Whether it acknowledges.
+    /// False if the consumer uses automatic acknowledgement (`no-ack`).
     package var ackRequired: Bool?
     /// Whether it is the only consumer allowed on the queue.
     package var exclusive: Bool?
@@ -74,17 +73,13 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
     package var connectionName: String?
     /// The user it authenticated as.
     package var user: String?
-    /// The node it is connected to.
     package var node: String?
-    /// The client's address.
     package var peerHost: String?
-    /// The client's port.
     package var peerPort: Int?
     /// How the client identifies itself. The management API has no such field, so the endpoint copies it from the
     /// connection.
     package var client = ClientName()
 
-    /// A channel of which any field may be unknown.
     package init(
         name: String? = nil, number: Int? = nil, connectionName: String? = nil, user: String? = nil,
         node: String? = nil, peerHost: String? = nil, peerPort: Int? = nil
@@ -114,8 +109,8 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
         connectionName = container.text(.connectionName)
         node = container.word(.node)
         peerHost = container.word(.peerHost)
-        // A shovel or a federation link inside the broker has no address, and reports the placeholder "none" as its
-        // user. `word` turns that into nil, whereas `text` keeps a real user of that name.
+        // A shovel or a federation link inside the broker has no peer host, and reports "none" as its user, which
+        // `word` turns into nil. For other clients, "none" could be a real user, so `text` keeps it.
         user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
     }

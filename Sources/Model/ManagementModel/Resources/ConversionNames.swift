@@ -5,7 +5,8 @@ package struct ConversionNames: Hashable, Sendable {
     /// The queue that is converted.
     package let queue: QueueID
 
-    /// Creates the names from the ID of the queue itself, or of its temporary queue.
+    /// Creates the names for one conversion. `id` may be the queue that is converted, or that conversion's temporary
+    /// queue.
     package init(_ id: QueueID) {
         let originalName = Self.isTemporary(id) ? String(id.name.trimmingPrefix(Self.prefix)) : id.name
         queue = QueueID(vhost: id.vhost, name: originalName)

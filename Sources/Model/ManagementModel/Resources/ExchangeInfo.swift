@@ -1,22 +1,20 @@
 /// One exchange: an item of `/api/exchanges`.
 package struct ExchangeInfo: Hashable, Sendable, Codable {
-    /// The vhost it belongs to.
     package var vhost: String
     /// Its name within the vhost; empty for the default exchange.
     package var name: String
     /// "direct", "fanout", "topic", "headers" or a plugin's type.
     package var type: String?
-    /// Whether its definition survives a restart.
     package var durable: Bool?
     /// Whether it is deleted with its last binding.
     package var autoDelete: Bool?
     /// Whether only other exchanges may publish to it.
     package var `internal`: Bool?
-    /// The arguments it was declared with.
     package var arguments: [String: JSONValue]
-    /// The policy that applies to it.
+    /// The name of the policy that applies to the exchange.
     package var policy: String?
-    /// Messages published to it (`publish_in`); `nil` if not provided, as by RabbitMQ before the first message.
+    /// Messages published to the exchange (`publish_in`). Nil if the broker does not report them; RabbitMQ does not
+    /// until the first message.
     package var publishIn: Measured?
     /// Messages that it routed to queues, counted once for each queue (`publish_out`).
     package var publishOut: Measured?

@@ -9,9 +9,9 @@ package struct FeatureFlag: Hashable, Sendable, Codable {
     package var experimentLevel: String?
     /// The Erlang application or plugin that defines the flag.
     package var providedBy: String?
-    /// What it does.
+    /// The broker's description of the feature.
     package var summary: String?
-    /// Where it is documented.
+    /// The URL of the feature's documentation.
     package var documentation: String?
 
     /// Whether a later release may be unable to upgrade a cluster that has it enabled.

@@ -11,7 +11,7 @@ package struct FederationLink: Hashable, Sendable, Codable {
     package var resource: String
     /// The name of the exchange or queue at the upstream; LavinMQ does not report it.
     package var upstreamResource: String?
-    /// The upstream broker.
+    /// The URI of the upstream broker, with its password hidden.
     package var uri: String?
     /// "starting", "running", "error" or "shutdown"; on LavinMQ also "stopped", "terminating" and "terminated".
     package var status: String?

@@ -5,7 +5,7 @@ package struct OutgoingMessage: Hashable, Sendable {
     /// The basic properties by their AMQP names, `headers` and `delivery_mode` among them.
     package var properties: [String: JSONValue]
 
-    /// A message; without properties it is transient.
+    /// Creates a message. It is transient unless `properties` sets `delivery_mode` to 2.
     package init(routingKey: String, payload: [UInt8], properties: [String: JSONValue] = [:]) {
         self.routingKey = routingKey
         self.payload = payload
@@ -15,11 +15,8 @@ package struct OutgoingMessage: Hashable, Sendable {
 
 /// A message read through the management API (`POST /api/queues/VHOST/NAME/get`).
 package struct FetchedMessage: Hashable, Sendable {
-    /// The exchange it was published to.
     package var exchange: String
-    /// The routing key it was published with.
     package var routingKey: String
-    /// Whether it had been delivered before.
     package var redelivered: Bool
     /// The body, or only its beginning if the request limited the size.
     package var payload: [UInt8]

@@ -3,9 +3,7 @@
 /// RabbitMQ counts confirms for the whole broker, for vhosts and for channels, but not for queues, so a queue's
 /// `confirm` is `nil`.
 package struct MessageStats: Hashable, Sendable {
-    /// Messages published.
     package var publish: Measured?
-    /// Publisher confirms sent.
     package var confirm: Measured?
     /// Deliveries to consumers that acknowledge.
     package var deliver: Measured?
@@ -19,7 +17,6 @@ package struct MessageStats: Hashable, Sendable {
     package var getEmpty: Measured?
     /// The sum of `deliver`, `deliver_no_ack`, `get` and `get_no_ack`.
     package var deliverGet: Measured?
-    /// Acknowledgements received.
     package var ack: Measured?
     /// The part of `deliverGet` that had been delivered before.
     package var redeliver: Measured?
@@ -28,7 +25,7 @@ package struct MessageStats: Hashable, Sendable {
     /// Messages dropped because no queue was bound.
     package var dropUnroutable: Measured?
 
-    /// Statistics in which nothing is provided yet.
+    /// Creates statistics in which every counter is nil.
     package init() {}
 }
 

@@ -47,8 +47,8 @@ package struct WriteAheadLog: Hashable, Sendable, Codable {
 package struct MemoryBreakdown: Hashable, Sendable, Decodable {
     /// The bytes used in each of RabbitMQ's memory categories, such as "quorum_queue_procs" and "binary".
     package var categories: [String: Int]
-    /// The bytes of the category "binary", which are mostly message bodies, split by the category of the processes that
-    /// reference them.
+    /// The memory in Erlang binaries, which are mostly message bodies. The keys are the kinds of process that refer to
+    /// them, and the values are bytes.
     package var binaries: [String: Int]
 
     package init(categories: [String: Int], binaries: [String: Int]) {
@@ -61,14 +61,14 @@ package struct MemoryBreakdown: Hashable, Sendable, Decodable {
     /// - Throws: Unless the JSON is an object. If the broker reports no breakdown, the result is empty.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
-        categories = container.table(.memory).compactMapValues(\.size)
-        binaries = container.table(.binary).compactMapValues(\.size)
+        categories = container.table(.memory).compactMapValues(\.byteCount)
+        binaries = container.table(.binary).compactMapValues(\.byteCount)
     }
 }
 
 extension JSONValue {
     /// The value as a number of bytes; nil if it is negative, or so large that a sum could overflow.
-    fileprivate var size: Int? {
+    fileprivate var byteCount: Int? {
         guard let bytes = integerValue, (0...QueueCounts.maxCount).contains(bytes) else { return nil }
         return bytes
     }

@@ -21,7 +21,6 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var diskFreeLimit: Int?
     /// True while a disk alarm blocks publishers.
     package var diskFreeAlarm: Bool?
-    /// File descriptors in use.
     package var fdUsed: Int?
     /// The maximum number of file descriptors that it may open.
     package var fdTotal: Int?
@@ -32,7 +31,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var processID: String?
     /// The number of Erlang processes that are waiting to run.
     package var runQueue: Int?
-    /// Logical processors.
+    /// The number of logical processors on the node's machine.
     package var processors: Int?
     /// Time since start, milliseconds.
     package var uptime: Int?

@@ -8,7 +8,7 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case starting
     /// Fault injection has frozen it, until it is resumed (``NodeFault/resume``).
     case paused
-    /// It is dead, and is known to have crashed.
+    /// The node is not running, and is known to have crashed.
     case crashed
     /// It does not run or cannot be reached; the cause is unknown.
     case down
@@ -22,7 +22,8 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case stopped
     /// It reports a cluster that contains only itself, for example after starting with an empty data directory.
     case stray
-    /// It is connected to the others, but its members of quorum queues do not run. It may in fact be ``stray``.
+    /// The node is connected to its peers, but its members of quorum queues are not running. It may really be
+    /// ``stray``, that is, have formed a cluster of its own.
     case degraded
     /// There is no recent information about it.
     case unknown

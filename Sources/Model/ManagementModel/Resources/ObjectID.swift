@@ -2,7 +2,6 @@
 /// row number.
 package struct ObjectID: Hashable, Sendable, Codable, Comparable {
     package var vhost: String
-    /// The name within the vhost.
     package var name: String
 
     package init(vhost: String, name: String) {
@@ -22,8 +21,8 @@ package struct ObjectID: Hashable, Sendable, Codable, Comparable {
 
     /// Orders IDs by vhost, and then by name.
     package static func < (left: ObjectID, right: ObjectID) -> Bool {
-        left.vhost.exact == right.vhost.exact
-            ? left.name.exact < right.name.exact : left.vhost.exact < right.vhost.exact
+        if left.vhost.exact == right.vhost.exact { return left.name.exact < right.name.exact }
+        return left.vhost.exact < right.vhost.exact
     }
 }
 

@@ -1,17 +1,11 @@
 /// How many objects of each kind the broker has (`object_totals` of `/api/overview`).
 package struct ObjectTotals: Hashable, Sendable, Codable {
-    /// Open connections.
     package var connections: Int?
-    /// Open channels.
     package var channels: Int?
-    /// Exchanges over all vhosts.
     package var exchanges: Int?
-    /// Queues over all vhosts.
     package var queues: Int?
-    /// Consumers over all queues.
     package var consumers: Int?
 
-    /// Totals of which any may be unknown.
     package init(
         connections: Int? = nil, channels: Int? = nil, exchanges: Int? = nil, queues: Int? = nil,
         consumers: Int? = nil

@@ -1,8 +1,8 @@
 /// The broker at a glance: `/api/overview`.
 package struct Overview: Hashable, Sendable, Codable {
-    /// The RabbitMQ version that Warren is compatible with. Warren reports it as its own product and version, because
-    /// clients enable features based on these values. For example, kombu would otherwise set a Celery worker's prefetch
-    /// differently.
+    /// The RabbitMQ version that Warren is compatible with. Warren claims to be this version of RabbitMQ, because
+    /// clients enable features by product and version. For example, kombu would otherwise set a Celery worker's
+    /// prefetch differently.
     package static let compatibleVersion = "3.10.8"
 
     /// The node that answered.
@@ -10,7 +10,6 @@ package struct Overview: Hashable, Sendable, Codable {
     package var clusterName: String?
     /// The product's name. Both RabbitMQ and Warren report "RabbitMQ"; LavinMQ reports none.
     package var productName: String?
-    /// The product's own version.
     package var productVersion: String?
     /// The RabbitMQ version; for other products the one they claim to be compatible with.
     package var rabbitmqVersion: String?
@@ -24,7 +23,6 @@ package struct Overview: Hashable, Sendable, Codable {
     package var ratesMode: String?
     /// Whether the operator has turned statistics off.
     package var statisticsDisabled: Bool?
-    /// Messages over all queues.
     package var queueTotals: QueueTotals
     /// How many connections, channels, exchanges, queues and consumers the broker has.
     package var objectTotals: ObjectTotals
@@ -33,13 +31,11 @@ package struct Overview: Hashable, Sendable, Codable {
     /// How many connections were opened since the nodes started, and how many per second.
     package var connectionsCreated: Measured? { churn?.connectionsCreated }
     private var churn: Churn?
-    /// Where the broker listens.
     package var listeners: [Listener]
 
     /// Whether the reply names a product or a version; otherwise it does not come from a broker.
     package var namesBroker: Bool { productName != nil || rabbitmqVersion != nil || lavinmqVersion != nil }
 
-    /// An overview in which nothing is provided yet.
     package init() {
         queueTotals = QueueTotals()
         objectTotals = ObjectTotals()
@@ -102,13 +98,10 @@ package struct Overview: Hashable, Sendable, Codable {
 
 /// One listening socket of a node (`listeners` of `/api/overview`).
 package struct Listener: Hashable, Sendable, Codable {
-    /// The node it belongs to.
     package var node: String?
     /// "amqp", "amqp/ssl", "http", "clustering" …
     package var `protocol`: String?
-    /// The bound address.
     package var ipAddress: String?
-    /// The bound port.
     package var port: Int?
 
     package init(node: String? = nil, protocol: String? = nil, ipAddress: String? = nil, port: Int? = nil) {

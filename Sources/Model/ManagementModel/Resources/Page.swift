@@ -2,7 +2,7 @@
 package struct Page<Item> {
     /// The items of this page, in the order asked for.
     package var items: [Item]
-    /// Which page this is, from 1.
+    /// The page number, starting at 1.
     package var page: Int
     /// How many pages the filtered list has; at least 1.
     package var pageCount: Int
@@ -12,7 +12,6 @@ package struct Page<Item> {
     package var totalCount: Int
     /// How many items pass the filter.
     package var filteredCount: Int
-    /// How many items are on this page.
     package var itemCount: Int
     /// Whether the broker failed to sort the list, so that any page may hold any item.
     package var isUnsorted = false

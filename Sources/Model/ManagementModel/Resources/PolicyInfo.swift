@@ -1,16 +1,14 @@
 /// One policy: an item of `/api/policies`.
 package struct PolicyInfo: Hashable, Sendable, Codable {
-    /// The vhost it belongs to.
     package var vhost: String
-    /// Its name within the vhost.
     package var name: String
-    /// The regular expression that the names of its objects match.
+    /// The regular expression that a queue's or exchange's name must match for the policy to apply.
     package var pattern: String
-    /// What it is for: "queues", "exchanges" or "all".
+    /// The kinds of object that the policy applies to, such as "queues", "exchanges" or "all".
     package var appliesTo: String
     /// The policy's priority. If several policies match a name, only the one with the highest priority applies.
     package var priority: Int
-    /// Its settings.
+    /// The settings that the policy applies, such as `max-length`.
     package var definition: [String: JSONValue]
     /// Whether it is an operator policy: it applies together with the normal policy, and if both set a limit, the
     /// smaller one wins (https://www.rabbitmq.com/docs/policies#operator-policies).

@@ -35,13 +35,10 @@
 
 /// All that a broker reports of a queue.
 @usableFromInline package struct QueueFields: Hashable, Sendable, Codable {
-    /// The vhost it lives in.
     package var vhost: String
-    /// Its name within the vhost.
     package var name: String
     /// "classic", "quorum", "stream" or a plugin's type; `nil` where the broker does not say.
     package var type: QueueType?
-    /// Whether its definition survives a restart.
     package var durable: Bool?
     /// Whether it is deleted with its last consumer.
     package var autoDelete: Bool?
@@ -51,26 +48,23 @@
     package var owner: Owner?
     /// Whether a plugin owns it, so that the broker refuses to delete it (RabbitMQ 4).
     package var isProtected: Bool?
-    /// The arguments it was declared with.
     package var arguments: [String: JSONValue]
-    /// The policy that applies to it.
+    /// The name of the policy that applies to the queue.
     package var policy: String?
     /// The operator policy that applies to it, in addition to `policy`.
     package var operatorPolicy: String?
     /// The combined settings of both policies; empty without a policy, and `nil` where the broker does not say.
     package var effectivePolicyDefinition: [String: JSONValue]?
-    /// The node it lives on (its leader's, where it is replicated).
+    /// The queue's home node, or the node of its leader if the queue is replicated.
     package var node: String?
     /// "running", "idle", "flow", "down", "minority", "stopped" …
     package var state: String?
 
     /// Ready plus unacknowledged messages. A quorum queue also counts its delayed messages and pending dead letters.
     package var messages: Int?
-    /// Messages waiting for a consumer.
     package var messagesReady: Int?
-    /// Messages delivered and not yet acknowledged.
     package var messagesUnacknowledged: Int?
-    /// The bodies' size, bytes.
+    /// The total size of the message bodies, in bytes.
     package var messageBytes: Int?
     /// The part of `messageBytes` that a restart keeps: persistent messages in a durable queue.
     package var messageBytesPersistent: Int?
@@ -84,7 +78,7 @@
     package var messagesReadyDetails: RateDetails?
     /// How quickly `messagesUnacknowledged` changes.
     package var messagesUnacknowledgedDetails: RateDetails?
-    /// Consumers attached.
+    /// The number of consumers.
     package var consumers: Int?
     /// Memory of the queue's process, bytes.
     package var memory: Int?
@@ -103,14 +97,13 @@
     package var online: [String]?
     /// The mirrors of a mirrored classic queue (3.x).
     package var mirrors: [String]?
-    /// The mirrors that are in sync.
     package var synchronisedMirrors: [String]?
 
-    /// How often a message of a quorum queue may be returned before it is dropped or dead-lettered (RabbitMQ 4,
-    /// Warren). Negative for no limit, as in the queue's arguments.
+    /// How many times a message in a quorum queue may be requeued before it is dropped or dead-lettered (RabbitMQ 4,
+    /// Warren). A negative value means no limit.
     package var deliveryLimit: Int?
-    /// Which returned messages a quorum queue delays, as RabbitMQ 4.3 writes it: "disabled", or
-    /// "all (min: 1000ms, max: 30000ms)".
+    /// Which requeued messages a quorum queue delays before it redelivers them. RabbitMQ 4.3 reports this as text, such
+    /// as "disabled" or "all (min: 1000ms, max: 30000ms)".
     package var delayedRetry: String?
     /// Messages that wait for a delayed retry. They count in `messages`, but are neither ready nor unacknowledged.
     package var messagesDelayed: Int?
@@ -121,7 +114,7 @@
     /// Dead letters that a quorum queue keeps until their target queues confirm them (`at-least-once`). They count in
     /// `messages`, but are neither ready nor unacknowledged.
     package var messagesDeadLettered: Int?
-    /// The ready messages of a quorum queue by their priority, without the returned ones.
+    /// The number of ready messages of each priority in a quorum queue. Requeued messages are not included.
     package var messagesByPriority: [String: Int]?
 
     /// The tag of the one consumer that gets deliveries, in a queue with `x-single-active-consumer`.
@@ -131,7 +124,6 @@
 
     /// The connection of an exclusive queue.
     package struct Owner: Hashable, Sendable, Codable {
-        /// The connection's name.
         package var name: String
 
         package init(name: String) { self.name = name }

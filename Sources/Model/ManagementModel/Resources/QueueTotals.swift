@@ -1,4 +1,4 @@
-/// Messages over all queues (`queue_totals` of `/api/overview`).
+/// The message counts of all queues added together (`queue_totals` of `/api/overview`).
 package struct QueueTotals: Hashable, Sendable {
     /// Ready and unacknowledged together.
     package var messages: Measured?
@@ -7,7 +7,6 @@ package struct QueueTotals: Hashable, Sendable {
     /// Messages delivered and not yet acknowledged.
     package var messagesUnacknowledged: Measured?
 
-    /// Totals of which any may be unknown.
     package init(
         messages: Measured? = nil, messagesReady: Measured? = nil, messagesUnacknowledged: Measured? = nil
     ) {
@@ -16,7 +15,6 @@ package struct QueueTotals: Hashable, Sendable {
         self.messagesUnacknowledged = messagesUnacknowledged
     }
 
-    /// Adds the totals of another part of the broker.
     package func adding(_ other: QueueTotals) -> QueueTotals {
         QueueTotals(
             messages: .sum(messages, other.messages), messagesReady: .sum(messagesReady, other.messagesReady),

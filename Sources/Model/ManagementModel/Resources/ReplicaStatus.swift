@@ -4,26 +4,23 @@ package struct ReplicaStatus: Hashable, Sendable, Codable {
     package var node: String
     /// "leader", "follower", "candidate", "pre_vote", or why nothing is known, such as "noproc".
     package var state: String?
-    /// "voter", "promotable" …
+    /// Whether the member takes part in elections, such as "voter" or "promotable".
     package var membership: String?
-    /// The latest term it has seen.
+    /// The latest Raft term that this member has seen.
     package var term: Int?
-    /// The last entry of its log.
+    /// The index of the last entry in this member's log, even if that entry is not on disk yet.
     package var lastLogIndex: Int?
-    /// The last entry that it has written to disk.
+    /// The index of the last log entry that this member has written to disk.
     package var lastWritten: Int?
-    /// The last entry it knows to be committed.
     package var commitIndex: Int?
-    /// The last entry it has applied.
     package var lastApplied: Int?
-    /// The last entry that is in its snapshot.
+    /// The index of the last log entry in this member's snapshot; nil before its first snapshot.
     package var snapshotIndex: Int?
 
     /// Whether the member runs and answers. Only the state shows this, because the stopped member on a drained node
     /// still reports its log indexes.
     package var isUp: Bool { !["noproc", "noconnection", "nodedown", "timeout", "unknown"].contains(state) }
 
-    /// A member of which only the node is known.
     package init(node: String) { self.node = node }
 
     enum CodingKeys: String, CodingKey {

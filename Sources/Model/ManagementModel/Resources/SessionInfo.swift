@@ -1,6 +1,6 @@
 /// One session of an AMQP 1.0 connection: an item of `/api/connections/NAME/sessions` (RabbitMQ 4.1 and later).
 package struct SessionInfo: Hashable, Sendable, Decodable {
-    /// Its channel number on the connection.
+    /// The session's channel number on its connection.
     package var number: Int?
     /// Deliveries that the client has not settled, over all links. The broker does not report them per link.
     package var unsettled: Int?
@@ -11,9 +11,8 @@ package struct SessionInfo: Hashable, Sendable, Decodable {
 
     /// A one-way route for messages within a session.
     package struct Link: Hashable, Sendable, Decodable {
-        /// Its number in the session. The queue lists the consumer of an outgoing link with this number as its tag.
+        /// The link's number in its session. For an outgoing link, the broker also uses it as the consumer tag.
         package var handle: Int?
-        /// The name that the client gave it.
         package var name: String?
         /// The target of an incoming link, or the source of an outgoing one. Nil if each message names its own target.
         package var address: String?
@@ -58,7 +57,7 @@ extension ConnectionInfo {
 }
 
 extension ConsumerInfo {
-    /// Whether it is the link of an AMQP 1.0 client. RabbitMQ lists such a consumer with empty `channel_details`, the
-    /// link's handle as its tag, and the prefetch 0, although the link's credit limits it.
+    /// Whether this consumer is an AMQP 1.0 link. RabbitMQ lists such a consumer with empty `channel_details`, and with
+    /// the link's handle (a number) as its tag. Its prefetch is reported as 0, although the link's credit limits it.
     package var isLink: Bool { channelDetails == ChannelDetails() && UInt32(consumerTag) != nil }
 }

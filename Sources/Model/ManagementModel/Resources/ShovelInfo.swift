@@ -4,12 +4,11 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     package var name: String
     /// Its vhost; nil for a static shovel, which a node's configuration file defines.
     package var vhost: String?
-    /// The node that runs it.
     package var node: String?
     /// In lower case: "starting", "running", "flow", "blocked" or "terminated"; on LavinMQ also "paused", "stopped" and
     /// "error". Nil if the shovel is defined, but no node reports it.
     package var state: String?
-    /// Why it has ended.
+    /// The broker's explanation of why the shovel has terminated.
     package var reason: String?
     /// When its state changed, in the broker's local time.
     package var since: String?
@@ -19,9 +18,7 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     package var pending: Int?
     /// Messages left until it deletes itself; nil if it has no such limit.
     package var remaining: Int?
-    /// Where it takes messages from.
     package var source = End()
-    /// Where it publishes them.
     package var destination = End()
     /// The value of the runtime parameter that defines it; nil for a static shovel, and if the user may not read
     /// parameters.
@@ -33,7 +30,7 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         package var uri: String?
         package var queue: String?
         package var exchange: String?
-        /// The routing key that goes with the exchange.
+        /// The routing key for ``exchange``: the binding key at a source, or the key to publish with at a destination.
         package var key: String?
         /// The address, if this end speaks AMQP 1.0.
         package var address: String?
@@ -63,7 +60,6 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         }
     }
 
-    /// A shovel of which only the identity is known.
     package init(vhost: String?, name: String) {
         self.vhost = vhost
         self.name = name

@@ -1,4 +1,4 @@
-/// An endpoint that has streams.
+/// An endpoint that can list its stream queues, together with their stream-protocol clients.
 package protocol StreamInspecting: Sendable {
     /// The streams of a vhost, or of all that the user may see; at most ``EndpointCapabilities/largestPage``.
     func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo]
@@ -15,10 +15,9 @@ package struct StreamInfo: Hashable, Sendable, Codable {
     package var segments: Int?
     /// Its consumers over the stream protocol; nil without the plugin `rabbitmq_stream_management`.
     package var readers: [StreamReader]?
-    /// Its publishers over the stream protocol; nil without that plugin.
+    /// Its publishers over the stream protocol; nil without the plugin `rabbitmq_stream_management`.
     package var publishers: [StreamPublisher]?
 
-    /// A stream of which only the queue is known.
     package init(_ queue: QueueInfo) { self.queue = queue }
 
     private enum CodingKeys: String, CodingKey {
@@ -48,13 +47,13 @@ package struct StreamInfo: Hashable, Sendable, Codable {
 package struct StreamReader: Hashable, Sendable, Codable {
     /// The stream that it reads.
     package var queue: ObjectID
-    /// Its connection, whose name is in `name`.
+    /// The consumer's connection. Despite the type, `name` holds the name of the connection, not of a channel.
     package var connection: ChannelDetails?
     /// The properties of its subscription, such as `name`.
     package var properties: [String: JSONValue]
     /// The offset of the last chunk that was sent to it.
     package var offset: Int?
-    /// How far that offset is behind the stream's last committed one.
+    /// How far ``offset`` is behind the stream's last committed offset.
     package var lag: Int?
     /// How many more chunks it has asked for; at 0 the broker sends nothing.
     package var credits: Int?
@@ -84,13 +83,11 @@ package struct StreamReader: Hashable, Sendable, Codable {
 package struct StreamPublisher: Hashable, Sendable, Codable {
     /// The stream that it writes.
     package var queue: ObjectID
-    /// Its connection, whose name is in `name`.
+    /// The publisher's connection. Despite the type, `name` holds the name of the connection, not of a channel.
     package var connection: ChannelDetails?
     /// The publisher's name, which the broker uses to deduplicate its messages.
     package var reference: String?
-    /// Messages that it has sent.
     package var published: Int?
-    /// Messages that the broker has confirmed.
     package var confirmed: Int?
     /// Messages that the broker has refused.
     package var errored: Int?

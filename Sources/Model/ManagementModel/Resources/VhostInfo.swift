@@ -9,18 +9,14 @@ package struct VhostInfo: Hashable, Sendable, Codable {
     package var defaultQueueType: String?
     /// Whether the broker refuses to delete it (RabbitMQ 4).
     package var isProtected: Bool?
-    /// Messages over all its queues.
+    /// The ready and unacknowledged messages of all queues in the vhost.
     package var messages: Int?
-    /// Messages waiting for a consumer.
     package var messagesReady: Int?
-    /// Deliveries not yet acknowledged.
     package var messagesUnacknowledged: Int?
-    /// Message counters of the vhost.
     package var messageStats: MessageStats?
     /// Whether the user has no permissions in this vhost, and therefore cannot see its queues, exchanges and policies.
     package var isClosed = false
 
-    /// A vhost of which only the name is known.
     package init(name: String) { self.name = name }
 
     enum CodingKeys: String, CodingKey {

@@ -12,9 +12,10 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
         package var type: String?
         /// Whether it survives a restart.
         package var durable: Bool
-        /// Whether it is deleted with its last consumer or binding.
+        /// Whether the queue is deleted when its last consumer leaves, or the exchange when its last binding is
+        /// removed.
         package var autoDelete: Bool
-        /// Whether only other exchanges may publish to an exchange.
+        /// Whether an exchange accepts messages only from other exchanges, not from clients; nil for a queue.
         package var `internal`: Bool?
         package var arguments: [String: JSONValue]
 
@@ -56,7 +57,7 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
         package var vhost: String?
         /// The exchange that messages come from.
         package var source: String
-        /// The queue or exchange that they go to.
+        /// The name of a queue or an exchange, depending on ``destinationType``.
         package var destination: String
         package var destinationType: BindingInfo.Destination
         /// The routing key or topic pattern.
@@ -94,16 +95,14 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
     package struct Policy: Hashable, Sendable, Codable {
         package var vhost: String?
         package var name: String
-        /// The regular expression for the names of its objects.
+        /// The regular expression that selects the queues or exchanges to which the policy applies.
         package var pattern: String
         /// "queues", "exchanges" or "all", which is the default.
         package var appliesTo: String?
-        /// Its priority; 0 by default.
+        /// Nil stands for the default priority, 0.
         package var priority: Int?
-        /// Its settings.
         package var definition: [String: JSONValue]
 
-        /// A policy with its vhost.
         package init(_ policy: PolicyInfo) {
             vhost = policy.vhost
             name = policy.name
@@ -126,7 +125,7 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
     package var vhosts: [VhostMetadata]?
     package var permissions: [PermissionInfo]?
     package var topicPermissions: [TopicPermissionInfo]?
-    /// The limits of vhosts and the operator policies.
+    /// The runtime parameters, which hold the operator policies and the vhost limits.
     package var parameters: [ParameterInfo]?
     package var globalParameters: [GlobalParameter]?
     package var policies: [Policy]?

@@ -1,10 +1,8 @@
 /// A value for the whole broker: an item of `/api/global-parameters`.
 package struct GlobalParameter: Hashable, Sendable, Codable {
-    /// The parameter that holds the name of the cluster.
     package static let clusterName = "cluster_name"
 
     package var name: String
-    /// The parameter's value, which may be any JSON value.
     package var value: JSONValue
 
     package init(name: String, value: JSONValue) {
@@ -20,7 +18,6 @@ package struct GlobalParameter: Hashable, Sendable, Codable {
 package struct ParameterInfo: Hashable, Sendable, Codable {
     /// The component that holds the limits of a vhost, in one parameter named "limits".
     package static let limitsComponent = "vhost-limits"
-    /// The component that holds operator policies.
     package static let operatorPolicyComponent = "operator_policy"
 
     /// Its vhost; nil in the definitions of one vhost.
@@ -64,9 +61,10 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
     }
 
     private func operatorPolicy(from fields: [String: JSONValue], in vhost: String) throws(EndpointError) -> Setting {
+        let targetField: JSONValue = fields["apply-to"] ?? "all"
+        let priorityField: JSONValue = fields["priority"] ?? 0
         guard let pattern = fields["pattern"]?.stringValue, case .object(let definition)? = fields["definition"],
-            let target = (fields["apply-to"] ?? "all").stringValue,
-            let priority = (fields["priority"] ?? 0).integerValue
+            let target = targetField.stringValue, let priority = priorityField.integerValue
         else {
             throw refusal(in: vhost, "a policy has a pattern and a definition, and may have apply-to and a priority")
         }
@@ -82,11 +80,11 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
 
 /// One limit of a vhost or of a user (RabbitMQ, "Virtual Hosts": limits; "Per-user Resource Limits").
 package struct LimitInfo: Hashable, Sendable, Codable {
-    /// The maximum number of connections to a vhost, or of a user.
+    /// The name of the limit on the connections to a vhost, or on those of one user.
     package static let connections = "max-connections"
-    /// The maximum number of queues in a vhost.
+    /// The name of the limit on the queues in one vhost.
     package static let queues = "max-queues"
-    /// The maximum number of channels of a user, over all connections.
+    /// The name of the limit on the channels that one user has on all connections together.
     package static let channels = "max-channels"
 
     /// The name of the vhost or user that the limit applies to.

@@ -3,14 +3,12 @@ package enum Setting: Hashable, Sendable {
     /// A user. Clearing it clears its permissions and limits, and closes its connections.
     case user(UserInfo)
     case userLimit(LimitInfo)
-    /// A value for the whole broker.
     case globalParameter(GlobalParameter)
     /// The description, tags and default queue type of a vhost. Setting them declares the vhost if it does not exist.
     case vhost(VhostMetadata)
     /// The messages of a vhost are traced while this is set.
     case tracing(vhost: String)
     case vhostLimit(LimitInfo)
-    /// What a user may do in a vhost.
     case permission(PermissionInfo)
     /// Which routing keys a user may use on an exchange.
     case topicPermission(TopicPermissionInfo)
@@ -28,10 +26,10 @@ package enum Setting: Hashable, Sendable {
         package var isOfVhost: Bool { rawValue >= Kind.vhost.rawValue }
     }
 
-    /// Names a setting. A new setting replaces the one with the same ID.
+    /// Identifies a setting regardless of its value. A new setting replaces the one with the same ID.
     package struct ID: Hashable, Sendable, CustomStringConvertible {
         package var kind: Kind
-        /// Empty for a setting of the whole broker.
+        /// The vhost that the setting belongs to; empty if it applies to the whole broker.
         @ExactName package var vhost: String
         /// The name of the user, parameter or policy; empty for other settings of a vhost.
         @ExactName package var name: String
@@ -114,7 +112,7 @@ extension [Setting] {
         compactMap { if case .operatorPolicy(let value) = $0 { value } else { nil } }
     }
 
-    /// The limits of vhosts and the operator policies, in the form of parameters.
+    /// The operator policies and the vhost limits in this list, in the form in which `/api/parameters` lists them.
     package var parameters: [ParameterInfo] {
         let limitParameters = vhostLimits.byOwner.map { vhost, values in
             ParameterInfo(

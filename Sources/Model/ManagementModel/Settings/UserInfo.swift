@@ -7,7 +7,8 @@ package struct UserInfo: Hashable, Sendable, Codable {
     package var passwordHash: String
     /// RabbitMQ's name of the hash function, such as "rabbit_password_hashing_sha256"; nil for the broker's default.
     package var hashingAlgorithm: String?
-    /// Its tags; ``EndpointUser/Tag`` has those that mean something to the management API.
+    /// The user's tags, which may be any words. ``EndpointUser/Tag`` lists those that grant rights in the management
+    /// API.
     package var tags: [String]
     /// Its limits by name. They are separate settings, so storing the user does not change them.
     package var limits: [String: Int] = [:]
@@ -44,7 +45,6 @@ package struct UserInfo: Hashable, Sendable, Codable {
 
 /// The tags of a user or a vhost, which the API takes as a list or as one text with commas.
 package struct TagList: Decodable, Sendable {
-    /// The tags, without blanks.
     package let tags: [String]
 
     /// Reads a list of strings, or one string with commas. Whitespace is removed, and empty tags are dropped.
@@ -61,8 +61,8 @@ package struct TagList: Decodable, Sendable {
 }
 
 extension KeyedDecodingContainer {
-    /// The object under `key`; empty where it is absent, `null` or `[]`, which is Erlang's empty list. Throws for other
-    /// values.
+    /// Decodes the JSON object under `key`. The result is empty if the key is missing or `null`, or if its value is
+    /// `[]`, which is how Erlang may write an empty object. Any other value that is not an object throws.
     func object<Value: Decodable>(_ key: Key) throws -> [String: Value] {
         let isEmptyList = (try? nestedUnkeyedContainer(forKey: key))?.isAtEnd == true
         if isEmptyList { return [:] }

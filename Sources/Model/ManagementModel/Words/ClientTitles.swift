@@ -12,7 +12,7 @@ extension ClientName {
 }
 
 extension ChannelDetails {
-    /// The client's name, else its product and address.
+    /// The name that the client gave its connection, or else its library and address.
     package var clientTitle: String? { client.title(at: address ?? connectionName) }
 }
 
@@ -23,7 +23,7 @@ extension ChannelInfo {
 }
 
 extension ConnectionInfo {
-    /// The client's name, else its product and address.
+    /// The name that the client gave this connection, or else its library and address.
     package var title: String { client.title(at: address ?? name) ?? name }
 }
 

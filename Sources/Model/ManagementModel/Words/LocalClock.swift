@@ -21,10 +21,15 @@ package struct LocalClock: Hashable, Sendable {
         let hour = sinceMidnight / 3_600_000
         let minute = sinceMidnight / 60_000 % 60
         let second = sinceMidnight / 1_000 % 60
-        // Pad with zeros by adding a power of ten and dropping the first digit: 7 becomes "107", and then "07".
-        let parts = [hour, minute, second].map { String(100 + $0).dropFirst() }
-        let fraction = decimals == 0 ? "" : "." + String(1_000 + sinceMidnight % 1_000).dropFirst().prefix(decimals)
-        return parts.joined(separator: ":") + fraction
+        let wholeTime = [hour, minute, second].map { Self.zeroPadded($0, toDigits: 2) }.joined(separator: ":")
+        guard decimals != 0 else { return wholeTime }
+        let fraction = Self.zeroPadded(sinceMidnight % 1_000, toDigits: 3).prefix(decimals)
+        return "\(wholeTime).\(fraction)"
+    }
+
+    private static func zeroPadded(_ number: Int, toDigits width: Int) -> String {
+        let digits = String(number)
+        return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 
     /// The month, the day and the time: "12-28 11:02:14".

@@ -38,7 +38,7 @@ package protocol QueueLock: Sendable {
 /// | exists | classic | yes | the way back, as a rollback |
 package struct Conversion {
     package typealias Endpoint = any Inspecting & Administering
-    /// Receives the move that is in progress, and its tally.
+    /// A progress callback. It receives the move that is running now, and that move's counts so far.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
 
     /// The two halves of a conversion: `out` moves the messages to the temporary queue, and `back` moves them from
@@ -54,7 +54,7 @@ package struct Conversion {
     private static let maxAttempts = 3
     /// How often a queue is checked while Warren waits for its consumers or messages to go.
     private static let pollInterval: Duration = .milliseconds(250)
-    /// An estimate of the size of a message's properties, which no statistic reports.
+    /// The assumed size of one message's properties. Brokers report only the size of bodies, so this is an estimate.
     private static let propertyBytes = 64
 
     private let plan: ConversionPlan
@@ -88,7 +88,8 @@ package struct Conversion {
         let lock = try await mover.lock(names.lock, at: endpoint)
         let outcome: Result<ConversionResult, EndpointError>
         do throws(EndpointError) {
-            let plan = try await ConversionPlan.read([names.queue], at: endpoint)[0].get()
+            let planResults = try await ConversionPlan.read([names.queue], at: endpoint)
+            let plan = try planResults[0].get()
             var conversion = Conversion(
                 plan: plan, template: order, endpoint: endpoint, mover: mover, lock: lock, report: report,
                 result: ConversionResult(names: names))
@@ -113,7 +114,7 @@ package struct Conversion {
             initialBacklog = try await begin()
         }
         do throws(EndpointError) {
-            try await declareExchange()
+            try await declareTemporaryExchange()
             if let rollbackReason = try await replaceQueue() {
                 result.outcome = .rolledBack(rollbackReason)
                 try await restoreClassicQueue()
@@ -181,7 +182,8 @@ package struct Conversion {
         if mustKeepExchanges, !plan.sharedExchanges.isEmpty {
             throw .conversion("\(Figures.some(plan.sharedExchanges)) may reach other queues too, \(advice)")
         }
-        let requiredPermissions = (mustKeepExchanges ? plan.permissions : []).union([.defaultExchange])
+        var requiredPermissions: Set<WritePermission> = [.defaultExchange]
+        if mustKeepExchanges { requiredPermissions.formUnion(plan.permissions) }
         let missing = try await mover.missingPermissions(among: requiredPermissions, in: queue.vhost, at: endpoint)
         if missing.contains(.defaultExchange) { throw .conversion(WritePermission.defaultExchange.refusal) }
         // Report one of the missing permissions. Taking the alphabetically first makes the choice repeatable.
@@ -193,9 +195,9 @@ package struct Conversion {
     /// is deleted again whether or not it could be bound.
     private func requirePermissions() async throws(EndpointError) {
         for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
-        try await declareExchange()
+        try await declareTemporaryExchange()
         do throws(EndpointError) {
-            try await connectExchange(to: queue)
+            try await bindTemporaryExchange(to: queue)
         } catch {
             try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
             throw error
@@ -216,7 +218,8 @@ package struct Conversion {
             let (ready, consumers) = try await lock.count(queue.name)
             let clients = try await QueueClients.read(queue, isGrowing: ready > previousReady, at: endpoint)
             let unacked = try await endpoint.listedQueue(queue, withStatistics: false).messagesUnacknowledged ?? 0
-            if consumers == 0, unacked == 0, clients.publishers == nil { return ready }
+            let receivesMessages = clients.publishers != nil
+            if consumers == 0, unacked == 0, !receivesMessages { return ready }
             let reasonFromCounts =
                 consumers > 0
                 ? "it has \(consumers.counting("consumer"))"
@@ -259,8 +262,8 @@ package struct Conversion {
         }
         let isOnWayBack = try await hasBegunWayBack()
         if existingQueue.type == .quorum {
-            // The policy was added before an earlier run began to move the messages back. If it is missing now, the
-            // user cleared it on purpose, perhaps because the queue was full, so do not add it again.
+            // An earlier run added the policy before it began to move the messages back. So if the policy is missing
+            // now, the user has cleared it on purpose, perhaps because the queue was full. Do not add it again.
             if isOnWayBack { return nil }
             // A client may have declared this queue and filled it. Check that its messages fit, because the policy's
             // length limit would drop the excess.
@@ -283,7 +286,7 @@ package struct Conversion {
         var isDeleted = isAlreadyDeleted
         do throws(EndpointError) {
             if isDeleted {
-                // In the other branch, the transfer adds the policy just before it deletes the queue.
+                // `deleteClassicQueue` would have added the policy. It is not called on this path, so add it here.
                 try await addPolicy()
             } else {
                 try await waitForConsumersToLeave(queue)
@@ -306,7 +309,8 @@ package struct Conversion {
 
     private static let redeclaredReason = "a client has declared it again as a classic queue"
 
-    /// Whether an earlier run has bound the conversion's exchange to the queue, to move the messages back into it.
+    /// Whether an earlier run has begun to move the messages back from the temporary queue. Its first step in that is
+    /// to bind the temporary exchange to the original queue's name.
     private func hasBegunWayBack() async throws(EndpointError) -> Bool {
         try await endpoint.bindings(.fromExchange(temporary)).contains { $0.destination.exact == queue.name.exact }
     }
@@ -337,16 +341,17 @@ package struct Conversion {
     /// Moves the messages and the bindings from the classic queue to the temporary queue, or from the temporary queue
     /// to the final one. Then deletes the empty source.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
-        try await connectExchange(to: target)
+        try await bindTemporaryExchange(to: target)
         // When leaving the temporary queue, move the bindings first, because the messages are routed through them.
         if source == temporary { try await moveBindings(from: source, to: target) }
-        _ = try await move(from: source)
+        _ = try await moveReadyMessages(from: source)
         // Messages may still arrive in the source. Move those too, and retry if they prevent its deletion.
         for attempt in 1...Self.maxAttempts {
             try await moveBindings(from: source, to: target)
-            result.late += try await move(from: source)
+            result.late += try await moveReadyMessages(from: source)
             do throws(EndpointError) {
-                return source == queue ? try await deleteClassicQueue() : try await deleteTemporaryQueue()
+                if source == queue { try await deleteClassicQueue() } else { try await deleteTemporaryQueue() }
+                return
             } catch .notBegun where attempt < Self.maxAttempts {
                 continue
             } catch .refused where attempt < Self.maxAttempts {
@@ -355,13 +360,13 @@ package struct Conversion {
         }
     }
 
-    private func declareExchange() async throws(EndpointError) {
+    private func declareTemporaryExchange() async throws(EndpointError) {
         try await endpoint.declareExchange(
             vhost: temporary.vhost, name: temporary.name, settings: ExchangeSettings(type: "fanout"))
     }
 
     /// Makes a queue the only destination of the temporary exchange.
-    private func connectExchange(to target: QueueID) async throws(EndpointError) {
+    private func bindTemporaryExchange(to target: QueueID) async throws(EndpointError) {
         try await endpoint.bind(
             BindingInfo(vhost: target.vhost, source: temporary.name, destination: target.name, routingKey: ""))
         for binding in try await endpoint.bindings(.fromExchange(temporary))
@@ -391,7 +396,7 @@ package struct Conversion {
     /// Moves the ready messages of `source` into the temporary queue, or out of it if that is the source. Adds the
     /// move's counts and warnings to ``result``, and returns the number of moved messages.
     /// - Throws: `notBegun` if any message was not moved.
-    private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
+    private mutating func moveReadyMessages(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
         let isWayBack = source == temporary
         let order = moveOrder(from: source, isWayBack: isWayBack)
@@ -406,8 +411,8 @@ package struct Conversion {
         return tally.moved
     }
 
-    /// The order for one half of the conversion. The ``template`` already has the temporary exchange as its target, so
-    /// only the way back needs another target.
+    /// The order that moves the messages of `source`: into the temporary queue, or back out of it if `isWayBack` is
+    /// true. The ``template`` already targets the temporary exchange, so only the way back needs another target.
     private func moveOrder(from source: QueueID, isWayBack: Bool) -> MoveOrder {
         var order = template
         order.from = source
@@ -422,8 +427,8 @@ package struct Conversion {
         return order
     }
 
-    /// Deletes the classic queue if it is empty. The new policy is added first, so that the queue is missing only
-    /// between two consecutive requests.
+    /// Deletes the classic queue if it is empty. The quorum queue's policy is added beforehand, so that the very next
+    /// request can declare that queue. This keeps the time without a queue short.
     private func deleteClassicQueue() async throws(EndpointError) {
         try await endpoint.requireNoMessages(in: queue)
         try await addPolicy()

@@ -28,19 +28,17 @@ package struct ConversionPlan: Sendable {
         }
     }
 
-    /// Where a conversion stands.
     package enum Stage: Sendable { case notBegun, interrupted, done }
 
     package let names: ConversionNames
     package private(set) var stage = Stage.notBegun
-    /// What happens, in whole sentences. The first one is the summary.
+    /// Sentences that tell the user what the conversion will do. The first one is the summary.
     package private(set) var details: [String] = []
     /// What the user must do first, and what changes for clients.
     package private(set) var warnings: [String] = []
     private(set) var record = Record(durable: true, arguments: [:])
-    /// The settings with which the temporary queue is declared.
     private(set) var temporary = QueueSettings()
-    /// The limits that the conversion will put on the messages in the queue; nil if it adds none.
+    /// The length and size limits of the new quorum queue, which its messages must fit; nil if there are none to check.
     private(set) var capacity: QueueBehaviour.Capacity?
 
     /// The exchanges through which the queue's messages cannot be republished, because other queues would get copies.
@@ -59,7 +57,7 @@ package struct ConversionPlan: Sendable {
     /// How the quorum queue is declared, and the policy that is added for it.
     package var outcome: (settings: QueueSettings, policy: PolicyInfo?) { (record.quorum, record.policy) }
 
-    /// All sentences, the most important first.
+    /// The text to show the user: the summary, then the warnings, then the remaining details.
     package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
 
     /// Reads the broker's state and plans the conversion of each queue. The ID of a conversion's temporary queue may be
@@ -109,7 +107,7 @@ package struct ConversionPlan: Sendable {
                 + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
     }
 
-    /// Puts a warning first if clients still use a queue whose conversion has not begun.
+    /// If the conversion has not begun and clients still use the queue, inserts a warning about them before all others.
     private mutating func warnOfClients(at endpoint: any Inspecting) async throws(EndpointError) {
         guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
@@ -157,7 +155,7 @@ package struct ConversionPlan: Sendable {
         hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
         details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
         warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
-        // The rest concerns the new policy, and applies only if the conversion needs one that does not exist yet.
+        // The rest of this function applies only if the quorum queue needs a policy that has not been created yet.
         guard let policy = record.policy else { return }
         let policyExists = policies.contains { !$0.isOperator && $0.id == policy.id }
         guard !policyExists else { return }
@@ -222,7 +220,8 @@ package struct ConversionPlan: Sendable {
         if names.lock.name.utf8.count > maxNameBytes {
             return "its name is too long to derive the name of a temporary queue from it"
         }
-        let urlProblem = broker.isEmbedded ? nil : names.queue.vhost.urlProblem ?? name.urlProblem
+        // The embedded broker is not reached over HTTP, so its names need not fit into a URL.
+        let urlProblem = broker.isEmbedded ? nil : (names.queue.vhost.urlProblem ?? name.urlProblem)
         if let problem = name.amqpProblem ?? urlProblem { return problem }
         for binding in topology.bindings(to: name, isQueue: true) {
             if let obstacle = binding.obstacleToConversion(exchangeType: topology.exchange(binding.source)?.type) {
@@ -263,7 +262,7 @@ package struct ConversionPlan: Sendable {
 
     /// Sets ``Record/policy`` to a new policy if the existing ones would not give the quorum queue the settings of the
     /// classic queue, or if its delivery limit must be lifted.
-    /// - Returns: A sentence that tells the user which policy will apply; nil if no other policy than before will.
+    /// - Returns: A sentence that tells the user which policy will apply; nil if no different policy will.
     private mutating func planPolicy(
         of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsDeliveryLimit: Bool,
         on broker: EndpointCapabilities
@@ -271,17 +270,19 @@ package struct ConversionPlan: Sendable {
         let classicPolicy = index.matching(queue.id, .classicQueue)
         let quorumPolicy = index.matching(queue.id, .quorumQueue)
         // If the queue's operator policy will no longer apply, the new policy must carry its settings too.
-        let lostOperatorPolicy = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
-            $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
-        }
+        let oldOperatorPolicy = index.matching(queue.id, .classicQueue, isOperator: true)
+        let keepsOperatorPolicy =
+            oldOperatorPolicy == nil || oldOperatorPolicy == index.matching(queue.id, .quorumQueue, isOperator: true)
+        let lostOperatorPolicy = keepsOperatorPolicy ? nil : oldOperatorPolicy
         let oldSettings: [String: JSONValue] =
-            lostOperatorPolicy == nil ? Self.queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:]
+            keepsOperatorPolicy ? Self.queueSettings(classicPolicy) : (queue.effectivePolicyDefinition ?? [:])
         var wantedSettings = settingsToKeep(oldSettings, of: queue, quorumPolicy: quorumPolicy, on: broker)
         let matchesApartFromDeliveryLimit = wantedSettings == Self.queueSettings(quorumPolicy)
         if liftsDeliveryLimit, wantedSettings["delivery-limit"] != -1 {
             wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
         }
-        guard wantedSettings != Self.queueSettings(quorumPolicy) else {
+        let needsNewPolicy = wantedSettings != Self.queueSettings(quorumPolicy)
+        guard needsNewPolicy else {
             guard let quorumPolicy, quorumPolicy != classicPolicy else { return nil }
             return "The policy \(quorumPolicy.name) will apply to it."
         }
@@ -313,10 +314,11 @@ package struct ConversionPlan: Sendable {
         var definition = settings
         // A policy cannot be empty, so add a setting that changes nothing.
         if definition.isEmpty { definition["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        let priority = abovePriority == Int.max ? Int.max : abovePriority + 1
         return PolicyInfo(
             vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
             appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
-            priority: min(abovePriority, .max - 1) + 1, definition: definition)
+            priority: priority, definition: definition)
     }
 
     /// The settings of a policy that concern queues.
@@ -404,7 +406,9 @@ package struct ConversionPlan: Sendable {
         } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
         }
-        let countsPropertyBytes = (capacity?.size(body: 0, properties: 1) ?? 0) > 0
+        // If a message without a body still has a size, the queue counts properties towards its byte limit.
+        let sizeWithoutBody = capacity?.size(body: 0, properties: 1) ?? 0
+        let countsPropertyBytes = sizeWithoutBody > 0
         if capacity?.maxBytes != nil, countsPropertyBytes {
             warnings.append(
                 "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")
@@ -427,10 +431,12 @@ package struct ConversionPlan: Sendable {
         let deadLetterSources = topology.deadLetterSources(of: queue.name).filter {
             topology.rules(of: $0)?.deadLetterExchange == ""
         }
-        warnings.append(
+        var warning =
             "The queue does not exist for a moment. A message that is sent to it by its name then has no route"
-                + (deadLetterSources.isEmpty
-                    ? "." : "; that includes dead letters from \(Figures.some(deadLetterSources))."))
+        if !deadLetterSources.isEmpty {
+            warning += "; that includes dead letters from \(Figures.some(deadLetterSources))"
+        }
+        warnings.append(warning + ".")
     }
 
     /// The sentences of ``details`` for a new conversion: the summary, the new settings, and how the messages move.
@@ -446,25 +452,33 @@ package struct ConversionPlan: Sendable {
         for key in keys where key != "queue-type" { settings[key] = newRules[key] }
         let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
         let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
-        return [
+        var sentences: [String] = [
             "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), in order and with "
                 + "their routing keys.",
             settings.isEmpty
                 ? "It will have the broker's default settings." : "Its settings will be: \(settingsText(settings)).",
-            policySentence,
-            lostPolicyKeys.isEmpty
-                ? nil : "These policy keys do not exist for quorum queues: \(lostPolicyKeys.joined(separator: ", ")).",
-            "The messages pass through a temporary queue, \(names.temporary.name).",
+        ]
+        if let policySentence { sentences.append(policySentence) }
+        if !lostPolicyKeys.isEmpty {
+            sentences.append(
+                "These policy keys do not exist for quorum queues: \(lostPolicyKeys.joined(separator: ", ")).")
+        }
+        sentences.append("The messages pass through a temporary queue, \(names.temporary.name).")
+        sentences.append(
             "Each message comes back through its own exchange, "
-                + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
-            // Always warn about other protocols, because they cannot be ruled out: the publishers have been stopped,
-            // and most messages do not show their protocol.
-            broker.product == .rabbitMQ
-                ? "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
-                    + "their subject or expiry time." : nil,
+                + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters."
+        )
+        // Always warn about other protocols, because they cannot be ruled out: the publishers have been stopped, and
+        // most messages do not show their protocol.
+        if broker.product == .rabbitMQ {
+            sentences.append(
+                "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
+                    + "their subject or expiry time.")
+        }
+        sentences.append(
             "TTLs start again. Messages that the queue's TTL or expiry could drop are also saved to a safety copy, unless "
-                + "copies are turned off.",
-        ].compactMap { $0 }
+                + "copies are turned off.")
+        return sentences
     }
 
     /// The warning that tells the user how clients must change their declaration of the queue.
@@ -472,9 +486,10 @@ package struct ConversionPlan: Sendable {
         let newArguments = record.quorum.arguments
         let removedKeys = record.arguments.keys.filter { newArguments[$0] == nil }.sorted()
         let changedArguments = newArguments.filter { record.arguments[$0.key] != $0.value }
-        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(settingsText(changedArguments))"
-            + (removedKeys.isEmpty ? "" : " and without \(removedKeys.joined(separator: ", "))")
-            + ". Consumers must not use global QoS."
+        let durableClause = record.durable ? "" : "as durable, "
+        let removalClause = removedKeys.isEmpty ? "" : " and without \(removedKeys.joined(separator: ", "))"
+        return "Clients must declare it \(durableClause)with \(settingsText(changedArguments))\(removalClause). "
+            + "Consumers must not use global QoS."
     }
 }
 

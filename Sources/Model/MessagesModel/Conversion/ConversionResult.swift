@@ -2,12 +2,12 @@ package import WarrenManagementModel
 
 /// How a conversion has ended. No message is lost in any case, unless ``atRisk`` says so.
 package struct ConversionResult: Hashable, Sendable {
-    /// The state in which the conversion has left the queue. The text of a case says why it was not converted.
+    /// The state in which the conversion has left the queue. An associated string says why it was not converted.
     package enum Outcome: Hashable, Sendable {
         case converted
         /// The queue was already a quorum queue, so nothing was done.
         case unchanged
-        /// It is a classic queue, with all its bindings and messages.
+        /// The conversion was undone, so the queue is classic again and has all its bindings and messages.
         case rolledBack(String)
         /// The temporary queue still exists, and may hold messages and bindings.
         case unfinished(String)
@@ -28,7 +28,7 @@ package struct ConversionResult: Hashable, Sendable {
     /// Messages that the broker could drop, such as those with a TTL.
     package var atRisk: [MessagesAtRisk] = []
 
-    /// Why the queue is not a complete quorum queue; nil if it is one.
+    /// The error text for a conversion that was rolled back or is unfinished; nil if it succeeded or was not needed.
     package var problem: String? {
         switch outcome {
         case .converted, .unchanged: nil

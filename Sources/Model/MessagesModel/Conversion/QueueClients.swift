@@ -8,8 +8,8 @@ struct QueueClients {
     /// publishes to a queue, so these are all clients that publish in its vhost.
     private(set) var publishers: [String]?
 
-    /// Reads a queue's clients. Pass `isGrowing` if the queue is known to receive messages, because those may be dead
-    /// letters, which the statistics do not count as publishes.
+    /// Reads a queue's clients. Pass true as `isGrowing` if the queue's length was seen to rise. The statistics alone
+    /// can miss incoming messages, because they do not count dead letters as publishes.
     static func read(
         _ id: QueueID, isGrowing: Bool = false, at endpoint: any Inspecting
     ) async throws(EndpointError) -> QueueClients {
