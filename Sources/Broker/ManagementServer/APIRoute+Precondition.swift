@@ -40,7 +40,7 @@ extension ManagementAPI {
 
     /// Whether a vhost exists. A vhost that the user may not see counts too.
     func has(vhost: String) async throws -> Bool {
-        // Asking for no settings fetches nothing, but still fails if the vhost is missing.
+        // Asking for no settings returns nothing, but still fails if the vhost is missing.
         try await exists { try await endpoint.settings([], vhost: vhost, name: nil) }
     }
 }

@@ -112,7 +112,7 @@ struct TargetRoom {
     /// How many more messages the queue's length limit allows. Nil if the queue has no such limit, has not been
     /// measured, or has consumers that may make room.
     func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
-        // A queue whose messages expire on arrival has room for none.
+        // A queue whose messages expire on arrival and are not dead-lettered has room for none.
         if capacity.dropsAtOnce { return 0 }
         guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
         return usableCapacity(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }

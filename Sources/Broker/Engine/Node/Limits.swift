@@ -75,8 +75,8 @@ enum Limits {
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// During a disk alarm, the journal is compacted as soon as its obsolete data exceeds its live data divided by this
-    /// number.
+    /// During a disk alarm, the journal is compacted once its obsolete data exceeds both two segments and the size of
+    /// the live messages divided by this number.
     static let shortDiskPart = 4
     /// The most records that compaction checks, and roughly the most bytes that it writes, in one step.
     static let rewrittenPerSlice = 512

@@ -33,8 +33,11 @@ final class Defragmentation {
     /// Visits all queues, a limited number of messages per tick, and then goes on with the unacknowledged messages.
     private func relocateReadyMessages() {
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
-        var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
+        let declaredQueues = store.node.topology.queues.slots
+        // The queues that are still to be visited. The slot of a deleted queue is nil.
+        var queues = [declaredQueues, replyQueues].joined()[...]
         var cursor = DefragmentationCursor()
+        // The task runs once in each tick, until it returns true.
         store.node.scheduleTask(
             .control { [self] node in
                 var budget = node.sliceLimit(Limits.sliceEntries)

@@ -16,7 +16,8 @@ internal import WarrenJournal
 ///     stopped               for each queue: id 8 | arrival 8
 ///
 /// A settlement removes the message that it identifies, whether the message's record comes before or after the
-/// settlement. Records of a commit of several ticks count only if its `committed` record follows.
+/// settlement. A large transaction is written in several steps, and its records count only if its `committed` record
+/// follows.
 enum RecordKind: UInt8 {
     case publish = 1
     /// Messages that have left their queues for good.

@@ -44,8 +44,8 @@ extension ConsoleState {
         case .undo: askUndo()
         case .stopMove: return stopActivity()
         case .pause:
-            // In a replay, the key pauses or resumes the playback. If the screen shows an earlier state, the key
-            // returns to live data. Otherwise it pauses or resumes the polling.
+            // In a replay, the key pauses or resumes the playback. In any case, it returns to live data if the screen
+            // shows an earlier state, and otherwise pauses or resumes the polling.
             playback?.isPlaying.toggle()
             let wasShowingPast = leavePast()
             return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]

@@ -1,4 +1,5 @@
-/// Identifies a field of a form, so that code does not have to find the field by its position or by label text.
+/// Identifies a field of a form. Each key is declared once as a constant, such as `.name`, so that the compiler catches
+/// a misspelt one.
 package struct FieldKey: Hashable, Sendable {
     /// The label that the form shows in front of the field.
     package let label: String

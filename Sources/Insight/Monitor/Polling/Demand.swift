@@ -211,9 +211,9 @@ struct Demand: Equatable, Sendable {
 
 /// What the monitor has learned about a broker that affects how it is polled.
 struct Circumstances: Equatable, Sendable {
-    /// Where the counts of all queues come from, if the page of queues is made from them.
     /// Where the message counts of all queues come from. It is `off` unless the page of queues is built from such
     /// counts, and `untried` until the first counts arrive.
+    enum Counting { case off, untried, prometheus, management }
 
     @Indirect var capabilities: EndpointCapabilities
     /// The lists that do not fit one page.

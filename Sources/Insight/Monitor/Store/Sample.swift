@@ -40,8 +40,8 @@ package struct Sample<Value: Sendable>: Sendable {
         set { self = newValue.map { value } }
     }
 
-    /// Returns the answer and its time if it is newer than the one in `earlier`, and otherwise nil. If `earlier` is
-    /// nil, any answer counts as new.
+    /// Returns the answer and its time if that time differs from the one in `earlier`, and otherwise nil. If `earlier`
+    /// is nil, any answer counts as new.
     package func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
         guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
         return (value, sampledAt)

@@ -11,7 +11,7 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
     /// The routing key that the publisher gave the message.
     public var routingKey: String
 
-    /// Creates the method for sending.
+    /// A broker sends this before the content of a mandatory message that it cannot route.
     public init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
         self.replyCode = replyCode
         self.replyText = replyText
@@ -51,7 +51,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
     /// The routing key that the publisher gave the message.
     public var routingKey: String
 
-    /// Creates the method for sending.
+    /// A broker sends this before the content of each message that it pushes to a consumer.
     public init(
         consumerTag: String = "", deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "",
         routingKey: String = ""
@@ -92,7 +92,7 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
     /// Whether a message counts as acknowledged as soon as it is sent.
     public var noAck: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to fetch one message without a consumer.
     public init(queue: String = "", noAck: Bool = false) {
         self.queue = queue
         self.noAck = noAck
@@ -129,7 +129,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
     /// Messages left in the queue.
     public var messageCount: UInt32
 
-    /// Creates the method for sending.
+    /// A broker answers `basic.get` with this, followed by the content, if the queue has a message.
     public init(
         deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "", routingKey: String = "",
         messageCount: UInt32 = 0
@@ -166,7 +166,7 @@ public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
     /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 72)
 
-    /// Creates the method for sending. Its only argument is a reserved field.
+    /// A broker answers `basic.get` with this if the queue is empty. Its only argument is a reserved field.
     public init() {}
 
     /// - Throws: If the arguments are truncated or malformed.
@@ -189,7 +189,7 @@ public struct BasicAck: MethodPayload, Hashable, Sendable {
     /// Whether this also covers all earlier deliveries on the channel.
     public var multiple: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to acknowledge deliveries, and a broker to confirm publishes.
     public init(deliveryTag: UInt64, multiple: Bool = false) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
@@ -218,7 +218,7 @@ public struct BasicReject: MethodPayload, Hashable, Sendable {
     /// Requeue the message instead of dropping or dead-lettering it.
     public var requeue: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to refuse one delivery. By default the message is requeued.
     public init(deliveryTag: UInt64, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.requeue = requeue
@@ -245,7 +245,7 @@ public struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
     /// Requeue the messages instead of redelivering them to the same consumer.
     public var requeue: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to get its unacknowledged messages again. The broker does not reply.
     public init(requeue: Bool = false) {
         self.requeue = requeue
     }
@@ -269,7 +269,7 @@ public struct BasicRecover: MethodPayload, Hashable, Sendable {
     /// Requeue the messages instead of redelivering them to the same consumer.
     public var requeue: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to get its unacknowledged messages again. The broker replies with `basic.recover-ok`.
     public init(requeue: Bool = false) {
         self.requeue = requeue
     }
@@ -306,7 +306,7 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
     /// Requeue the messages instead of dropping or dead-lettering them.
     public var requeue: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this to refuse deliveries, and a broker to refuse publishes.
     public init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
@@ -343,7 +343,7 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
     /// Whether the broker returns the message if it cannot be delivered to a consumer at once.
     public var immediate: Bool
 
-    /// Creates the method for sending.
+    /// A client sends this before the content of each message.
     public init(exchange: String = "", routingKey: String = "", mandatory: Bool = false, immediate: Bool = false) {
         self.exchange = exchange
         self.routingKey = routingKey

@@ -494,7 +494,7 @@ final class QuorumQueue {
         // queue.
         subscriptions = [:]
         pseudoConsumerIDs = [:]
-        // The waiting publishes count as confirmedUpTo, as in a classic queue: their messages were deleted, not lost.
+        // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
         while let (_, request) = requests.popFirst() { answerAfterDeletion(request) }

@@ -269,7 +269,9 @@ package struct OverviewPanel: BackgroundPanel {
         let selectedRef = selection(in: box, state)
         let slots = view.slots(inside.size, selected: selectedRef)
         var border = view.border(inside.size, slots)
-        border.key = state.isSnapshot ? nil : border.key ?? state.keyName(opening: box.panel)
+        let keyHint = border.key ?? state.keyName(opening: box.panel)
+        // A snapshot is printed text, where no key can be pressed.
+        border.key = state.isSnapshot ? nil : keyHint
         border.isFocused = hasFocus
         canvas.draw(border, in: area) { view.draw(slots, &$0) }
         // The box of problems dims its own lines, so that its explanation of why the data is old keeps its colour.

@@ -25,8 +25,8 @@ struct QuorumLimits: Hashable {
     /// lower index are ignored, so that a leader with older metadata cannot restore outdated limits.
     var metadataIndex: UInt64 = 0
 
-    /// True while the leader does not know for certain which policy applies. Meanwhile no message is dropped because of
-    /// the length limit or the delivery limit.
+    /// True while the limits may still change, for example during a policy rollout; see `QuorumMember.areLimitsFinal`.
+    /// Meanwhile no message is dropped because of the length limit or the delivery limit.
     var isSuspended = false
 
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
