@@ -29,6 +29,6 @@ struct ShortDialogTests {
     func tooManyOptions() throws {
         let lines = try screen(options: 8)
         #expect(lines[7].contains("Cancel"))
-        #expect(lines[9].allSatisfy(\.isWhitespace))
+        #expect(lines[9].allSatisfy { $0.isWhitespace })
     }
 }
