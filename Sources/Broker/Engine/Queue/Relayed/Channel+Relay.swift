@@ -7,7 +7,7 @@ extension Channel {
     /// Decodes a `RelayPublish`, which another node has already routed. Returns the route to the queues that it names,
     /// and the message's key (its exchange and routing key). Nil if the bytes are malformed.
     func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: CachedRoute, key: UnsafeRawBufferPointer)? {
-        guard let (key, queueIDs, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
+        guard let (key, destinationIDs, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
         if let cachedRoute = lastRoute, cachedRoute.matches(payload, version: node.topology.version) {
@@ -15,9 +15,9 @@ extension Channel {
         }
         // Deleted queues are left out. A queue that has moved to another node stays in the route: a message for it is
         // later refused or, if it belongs to a transaction, forwarded.
-        let queues = queueIDs.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
+        let queues = destinationIDs.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
         // Direct reply-to addresses are sent as queue ids too.
-        let replies = queueIDs.compactMap { ReplyAddress(node: node.number, id: $0) }
+        let replies = destinationIDs.compactMap { ReplyAddress(node: node.number, id: $0) }
         let route = CachedRoute(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
             dependsOnHeaders: false, version: node.topology.version, isRelayed: true,
