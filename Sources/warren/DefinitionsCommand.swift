@@ -15,11 +15,13 @@ struct DefinitionsCommand: Subcommand {
         "warren definitions export localhost definitions.json": "save the queues, exchanges, users and policies"
     ])
 
+    private static let vhostHelp = "A context's vhost is ignored here: without --vhost, all vhosts are included."
+
     struct Export: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "Write the definitions to a new file that only you can read.",
             usage: "warren definitions export [<options>] [<address> ...] <file>",
-            discussion: EndpointOptions.defaultAddressHelp)
+            discussion: "\(EndpointOptions.defaultAddressHelp) \(vhostHelp)")
         static let helpPage = HelpPage(
             examples: [
                 "warren definitions export localhost definitions.json": "save the queues, exchanges, users and policies"
@@ -48,7 +50,7 @@ struct DefinitionsCommand: Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.",
             usage: "warren definitions diff [<options>] [<address> ...] <file>",
-            discussion: EndpointOptions.defaultAddressHelp)
+            discussion: "\(EndpointOptions.defaultAddressHelp) \(vhostHelp)")
         static let helpPage = HelpPage(
             examples: ["warren definitions diff localhost definitions.json": "how the file differs from the broker"],
             unusedOptions: [HelpPage.amqp, HelpPage.metrics])
@@ -70,7 +72,7 @@ struct DefinitionsCommand: Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "List the differences, and import them with --yes. No definition is deleted.",
             usage: "warren definitions import [<options>] <address> ... <file>",
-            discussion: "Exits with 1 if any definition from the source is still missing afterwards.")
+            discussion: "Exits with 1 if any definition from the source is still missing afterwards. \(vhostHelp)")
         static let helpPage = HelpPage(
             examples: ["warren definitions import localhost definitions.json --yes": "add what the broker lacks"],
             unusedOptions: [HelpPage.amqp, HelpPage.metrics])

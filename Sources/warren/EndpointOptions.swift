@@ -30,7 +30,7 @@ struct EndpointOptions: ParsableArguments {
     var context: String?
 
     @Option(
-        help: ArgumentHelp("Only this vhost. Except for definitions, the default is the context's.", valueName: "name"))
+        help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
     var vhost: String?
 
     @OptionGroup var login: LoginOptions
