@@ -1,5 +1,6 @@
 import Testing
 import WarrenAMQPClient
+import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMonitor
@@ -30,10 +31,25 @@ struct ManyQueuesTests {
             """
         _ = try Command.output([Repository.python, "-c", script, Clients.patient(broker.uri), odd])
         let uri = try AMQPURI(broker.uri)
-        let headless = try HeadlessConsole(try #require(broker.managementURL), mover: MessageMover { () in [uri] })
+        let address = try #require(broker.managementURL)
+        try await waitForHistory(at: address)
+        let headless = try HeadlessConsole(address, mover: MessageMover { () in [uri] })
         await #expect(throws: Never.self) { try await purge(odd, at: headless) }
         await headless.close()
         #expect(try Clients.look(at: odd, at: broker.uri).ready == 0)
+    }
+
+    /// Waits until the broker has had the messages in its samples for some time. Its earlier zeros count as unknown.
+    private func waitForHistory(at address: String) async throws {
+        let url = try EndpointURL(address)
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
+        await #expect(throws: Never.self) {
+            try await eventually("an old sample with the messages", every: .seconds(1)) {
+                let samples = try await endpoint.keptSamples(of: .overview)
+                return samples.first { $0.age >= .seconds(15) && $0.figures[.ready] == 7 }
+            }
+        }
+        await endpoint.shutdown()
     }
 
     private func purge(_ name: String, at headless: HeadlessConsole) async throws {
@@ -47,10 +63,9 @@ struct ManyQueuesTests {
         try await headless.answer { dialog in
             if let bulk = dialog as? BulkDialog, bulk.focus == .confirm { .enter } else { .tab }
         }
-        // Only now: a broker that has just started has no samples yet.
         await headless.press(["1"])
         try await headless.wait(for: "samples from before the console started") {
-            $0.monitor.history.overview.contains { $0.time < .seconds(-2) }
+            $0.monitor.history.overview.contains { $0.time < .seconds(-2) && $0.ready == 7 }
         }
     }
 }
