@@ -33,9 +33,9 @@ package struct QueueBehaviour: Sendable {
         /// The maximum total size of the messages in bytes, as ``size(body:properties:)`` counts them; nil if there is
         /// no such limit.
         package var maxBytes: Int?
-        /// Whether the queue drops its oldest messages when it is full. If so, Warren compares all of the queue's
-        /// messages with the limit. Unacknowledged ones may be requeued, and the broker itself counts delayed ones and
-        /// pending dead letters.
+        /// Whether the queue drops its oldest messages when it is full. If so, Warren counts all of its messages
+        /// against the limit, not only the ready ones. That is because unacknowledged messages may be requeued, and
+        /// because the broker counts delayed messages and pending dead letters too.
         package var dropsHead = false
         /// Whether the queue has a TTL of 0 and no dead-letter exchange, so it drops any message that is not consumed
         /// at once.

@@ -246,7 +246,8 @@ extension QueueBehaviour {
         let nodes = try await nodesWithVersions(for: queue, at: endpoint)
         let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
         guard topology == nil else { return behaviour }
-        // Where only lost connections count as failed deliveries, dead letters can arrive already over the limit.
+        // Brokers that count this way, such as RabbitMQ 4.3, keep the delivery count of a dead letter, so it can arrive
+        // already over this queue's limit. Only the topology tells whether dead letters are routed here.
         let mayGetDeadLettersOverLimit = behaviour.deliveryLimit?.counting == .lostConnections
         let needsTopology = behaviour.hasDeadLetterExchange || mayGetDeadLettersOverLimit
         guard needsTopology else { return behaviour }

@@ -48,7 +48,7 @@ enum PublishOrigin {
     /// The node itself, when it needs a confirm: for a publish through the management API, or for a dead letter that
     /// stays in its source queue until it is confirmed.
     case control
-    /// The node itself, when it needs no confirm: for a firehose copy or a direct reply.
+    /// The node itself, when it needs no confirm: for a firehose copy.
     case notice
     /// A transaction that is being committed, with its channel if that is open.
     case commit(TransactionEnd, Channel?)

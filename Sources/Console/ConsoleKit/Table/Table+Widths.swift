@@ -185,7 +185,8 @@ extension Table {
         return widths
     }
 
-    /// The width of a text column, in cells, that neither its longest text nor its title needs; 0 for other columns.
+    /// The width of a text column, in cells, that neither its longest text nor its title needs. It is 0 for other
+    /// columns, and for narrow ones that show a state such as "running", so that the table does not shift.
     private func unusedWidth(of index: Int, currentWidth: Int) -> Int {
         let column = columns[index]
         guard column.holdsText, currentWidth > Self.stateWidth else { return 0 }

@@ -29,7 +29,7 @@ public struct BasicProperties: Hashable, Sendable {
     /// The `cluster-id` property. It is deprecated, but is still read and written.
     public var clusterID: String?
 
-    /// Creates properties. Each is absent by default.
+    /// Properties that are nil are not sent. A message without a `deliveryMode` is transient.
     public init(
         contentType: String? = nil, contentEncoding: String? = nil, headers: FieldTable? = nil,
         deliveryMode: UInt8? = nil, priority: UInt8? = nil, correlationID: String? = nil, replyTo: String? = nil,

@@ -25,6 +25,7 @@ struct ConsumerTimeout: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             // Keep the earlier problem open between a timeout and the next delivery, when no consumer holds a message.
+            // That gap shows as messages that nobody settles, and an unacked count that has just left or reached 0.
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
             let isBetweenDeliveries =
                 earlierCause != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0

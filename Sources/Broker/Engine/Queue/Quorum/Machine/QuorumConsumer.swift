@@ -56,7 +56,7 @@ enum Redelivery {
 enum QuorumReturn {
     /// The client has requeued it, or has ended without settling it.
     case client
-    /// The delivery may not have reached the client. The message is still marked as redelivered, because later messages
-    /// may have been delivered meanwhile.
+    /// The delivery may not have reached the client. The message is still marked as redelivered, because it may now
+    /// arrive after messages that were published later.
     case lost
 }
