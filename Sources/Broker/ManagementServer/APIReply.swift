@@ -74,8 +74,8 @@ struct APIFailure: Error, Hashable {
     /// Removes a leading AMQP reply code, such as "PRECONDITION_FAILED - ", as RabbitMQ's HTTP API does.
     private static func withoutCode(_ reason: String) -> String {
         let parts = reason.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
-        let startsWithCode =
-            parts.count == 3 && parts[1] == "-" && parts[0].allSatisfy { $0.isUppercase || $0 == "_" }
+        guard parts.count == 3, parts[1] == "-" else { return reason }
+        let startsWithCode = parts[0].allSatisfy { $0.isUppercase || $0 == "_" }
         guard startsWithCode else { return reason }
         return String(parts[2])
     }

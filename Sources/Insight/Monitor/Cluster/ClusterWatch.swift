@@ -433,7 +433,8 @@ struct ClusterWatch: Sendable {
         guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
         let recentPart = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
         let canPollNodes = mayAskNodes && contact.broker?.product == .rabbitMQ
-        let hasOtherEvidence = canPollNodes && (listedNodes.count > 1 || asksNodes(contact))
+        let hasNodesToAsk = listedNodes.count > 1 || asksNodes(contact)
+        let hasOtherEvidence = canPollNodes && hasNodesToAsk
         guard hasOtherEvidence else {
             // This list is the only evidence, so it counts however slow it was.
             return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)

@@ -200,7 +200,8 @@ struct DeliveryLedger: Sendable {
             let haveDeliveriesStopped = waited(since: lastDeliveryTime) >= afterSilence
             let isLaterMessageConfirmed = latestConfirmed > firstNumber
             let isAuditEnding = afterSilence == 0
-            let isOverdueAfterSilence = haveDeliveriesStopped && (isLaterMessageConfirmed || isAuditEnding)
+            let shouldHaveArrived = isLaterMessageConfirmed || isAuditEnding
+            let isOverdueAfterSilence = haveDeliveriesStopped && shouldHaveArrived
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
             undeliveredCount -= 1
