@@ -53,8 +53,8 @@ private final class JSONText {
         while open.count > level, let last = open.popLast() { bytes.append(last.end) }
     }
 
-    /// Begins the next item of the object or array at nesting depth `level`. Closes whatever the previous item left
-    /// open, and writes a comma unless this is the first item.
+    /// Begins the next item of the object or array at nesting depth `level`. Closes any objects and arrays that the
+    /// previous item left open, and writes a comma unless this is the first item.
     func beginItem(at level: Int) {
         close(to: level)
         if open[level - 1].hasItems { bytes.append(UInt8(ascii: ",")) }

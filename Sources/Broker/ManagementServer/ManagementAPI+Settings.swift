@@ -130,7 +130,7 @@ extension ManagementAPI {
 
     // MARK: Parameters
 
-    /// The runtime parameters, filtered by whichever of component, vhost and name the path contains. Warren's only
+    /// The runtime parameters, filtered by component, vhost and name if the path contains them. Warren's only
     /// runtime parameters are vhost limits and operator policies.
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
         let component = request.parameters["component"]

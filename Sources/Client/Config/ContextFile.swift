@@ -284,7 +284,7 @@ private struct ContextReader {
         }
     }
 
-    /// Where the password or the token comes from, according to whichever of its fields is set; nil if none is. A
+    /// Where the password or the token comes from, based on the field that is set; nil if no field is set. A
     /// password that is written in the file itself is accepted only if `mode` keeps other users out.
     private func source(_ secret: PasswordSource.Secret, mode: Int) throws(FileError) -> PasswordSource? {
         let field = Self.secretFields.first { $0.hasPrefix(secret.rawValue) && given[$0] != nil }

@@ -148,7 +148,7 @@ package final class Connection {
         } catch {
             fail(error, method: failingMethod)
         }
-        // Discard whatever follows the close.
+        // Discard any bytes that follow the close.
         if phase == .closed, !awaitsHangUp { usedBytes = bytes.count }
         node.noteDirty(self)
         return usedBytes

@@ -171,8 +171,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         }
     }
 
-    /// Handles a method from the broker: takes the next step of the handshake, or completes whatever waits for the
-    /// method.
+    /// Handles a method from the broker: takes the next step of the handshake, or completes the operation that is
+    /// waiting for this method.
     private func receive(_ method: Method) {
         switch method {
         case .connectionStart:
@@ -234,7 +234,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     }
 
     /// Completes the publish with `tag`, and with `multiple` all earlier ones too. A publish that was returned fails,
-    /// whatever `result` is.
+    /// regardless of `result`.
     private func completePublishes(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
         let firstNumber = multiple ? firstUnconfirmed : tag
         let lastNumber = max(tag, firstNumber)

@@ -338,7 +338,7 @@ package final class Node {
         guard connection.hasRoom else { return }
         connection.resumeStalled()
         continueBodies(of: connection)
-        // Whatever is in the buffer now is sent in the next tick.
+        // Any bytes that are in the buffer now are sent in the next tick.
         if connection.outbound.count > 0 { noteDirty(connection) }
     }
 

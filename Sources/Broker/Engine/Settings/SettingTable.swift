@@ -9,7 +9,7 @@ struct SettingTable: Sendable {
         kinds[kind]?[name]?[detail]
     }
 
-    /// Whether the table has a setting of this kind and name, whatever its `Setting.ID.detail` is.
+    /// Whether the table has a setting of this kind and name, regardless of its `Setting.ID.detail`.
     func has(_ kind: Setting.Kind, _ name: String) -> Bool { kinds[kind]?[name] != nil }
 
     /// The settings of a kind, sorted by name and detail. If `name` is given, only those with that name.

@@ -30,7 +30,7 @@ final class JournalSpace {
     func foundDamage(through segment: UInt64?) { damagedThrough = segment }
 
     /// Frees journal space after a start, once all messages are back in their queues. A damaged journal is compacted
-    /// whatever its size, so that the damaged segments can be removed.
+    /// regardless of its size, so that the damaged segments can be removed.
     func reclaimAfterStart() {
         if damagedThrough == nil { reclaim() } else { compact(always: true) }
     }

@@ -274,7 +274,7 @@ extension Relay {
         case .answer where channel.question != nil:
             if let question = channel.question { answer(channel, .got(entry, question.queue)) }
         default:
-            // Nobody is waiting for the message any more. The home requeues it when the channel closes.
+            // No client is waiting for the message any more. The home requeues it when the channel closes.
             node.store.release(record)
         }
     }

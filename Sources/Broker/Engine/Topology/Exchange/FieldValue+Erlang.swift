@@ -55,7 +55,7 @@ extension FieldValue {
     private static func erlangList(_ elements: [String]) -> String { "[" + elements.joined(separator: ",") + "]" }
 
     /// Whether two header values are equal under Erlang's `==`, which RabbitMQ uses. Numbers are compared by value
-    /// whatever their types, and a string equals a byte array with the same bytes.
+    /// regardless of their types, and a string equals a byte array with the same bytes.
     func isSameHeader(as other: FieldValue) -> Bool {
         switch (self, other) {
         case (.bytes(let left), .binary(let right)), (.binary(let left), .bytes(let right)): left == right

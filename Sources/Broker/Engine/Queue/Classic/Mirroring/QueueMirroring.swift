@@ -118,7 +118,7 @@ struct QueueMirroring: Hashable, Sendable {
             }
             return oldestMirror
         }
-        // The restarted node leads again with whatever is on its disk. A transient queue has nothing there.
+        // The restarted node leads again with the messages on its disk. A transient queue has nothing there.
         return isDurable ? restartedNode : nil
     }
 
