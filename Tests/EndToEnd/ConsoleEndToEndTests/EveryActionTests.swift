@@ -198,10 +198,12 @@ struct EveryActionTests {
             try terminal.press("*")
             try await terminal.wait(forText: "2 marked")
             try terminal.press(key)
-            let screen = try await terminal.wait(forText: question)
+            try await terminal.wait(forText: question)
+            // A frame arrives from top to bottom, so the dialog is complete only once its buttons are there.
+            let screen = try await terminal.wait(forText: "[ Cancel ]")
             // RabbitMQ gives the figures of a new queue after some seconds. Until then the number must be typed.
             let isUnknown = screen.contains { $0.contains("No message count") }
-            if isUnknown { try terminal.press("Tab", "2") }
+            if isUnknown { try await terminal.fill("number", with: "2") }
             try await terminal.confirm(button)
             try await terminal.wait(forText: "\(button.lowercased()): 2 of 2 accepted")
             if key == "p" { #expect(try Clients.look(at: "attic", at: uri).ready == 0) }
