@@ -210,14 +210,23 @@ package final class VhostTopology: Sendable {
             for object in destinations { sources[object, default: []].append(Object(name: exchange.info.name)) }
         }
         for queue in queues.values {
-            let rules = QueueRules(queue)
-            guard let exchange = rules.deadLetterExchange else { continue }
-            // The default exchange sends a dead letter straight to the queue that the dead-letter routing key names.
-            let destination =
-                exchange.isEmpty ? Object(name: rules.deadLetterKey ?? "", isQueue: true) : Object(name: exchange)
-            sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
+            for destination in deadLetterDestinations(of: queue) {
+                sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
+            }
         }
         return sources
+    }
+
+    /// The objects that a queue passes its dead letters to. That is its dead-letter exchange, unless it is the default
+    /// exchange, which sends a dead letter straight to the queue that its routing key names.
+    private func deadLetterDestinations(of queue: QueueInfo) -> [Object] {
+        let rules = QueueRules(queue)
+        guard let exchange = rules.deadLetterExchange else { return [] }
+        guard exchange.isEmpty else { return [Object(name: exchange)] }
+        if let key = rules.deadLetterKey { return [Object(name: key, isQueue: true)] }
+        // Without a dead-letter routing key, a message keeps the key with which it came into the queue.
+        let namedQueues = deadLetterRoutes(of: queue.name)?.routes.flatMap(\.certainQueues) ?? []
+        return namedQueues.filter { $0 != queue.name.exact }.map { Object(name: $0.wrappedValue, isQueue: true) }
     }
 }
 

@@ -67,4 +67,12 @@ struct RouteTests {
             .upstream(of: ["lost"], areQueues: true)
         #expect(found.queues == ["lost", "work"] && found.exchanges == ["xrest", "xtags", "xshop", "xcopy"])
     }
+
+    @Test("a delay queue is a source of the queue that its binding key names, if it dead-letters without a key")
+    func sourceWithoutKey() {
+        let topology = Given().queue("work").queue("other").queue("delay", ["dead-letter-exchange": ""])
+            .exchange("xretry", "direct", ["work": "delay"]).topology
+        #expect(topology.deadLetterSources(of: "work") == ["delay"])
+        #expect(topology.possibleDeadLetterSources(of: "other").isEmpty)
+    }
 }
