@@ -51,8 +51,8 @@ package struct ActionLog: Sendable {
             // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
             // fields.
             guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
-            // Only the latest move record of each process counts. If that is a start record, the move did not finish.
-            unfinishedMoves.removeAll { $0.process == record.process }
+            // Only the latest record of each move counts. If that is its start record, the move did not finish.
+            unfinishedMoves.removeAll { $0.isAboutSameMove(as: record) }
             if record.outcome == .requested { unfinishedMoves.append(record) }
         }
         return unfinishedMoves

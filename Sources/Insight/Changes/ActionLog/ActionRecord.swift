@@ -67,6 +67,12 @@ package struct ActionRecord: Codable, Hashable, Sendable {
         settings["keeps"] == .bool(false)
     }
 
+    /// Whether both records are from the same process, and about the same queue of the same broker.
+    func isAboutSameMove(as other: ActionRecord) -> Bool {
+        let isSameQueue = QueueID(vhost: vhost, name: name) == QueueID(vhost: other.vhost, name: other.name)
+        return process == other.process && endpoint == other.endpoint && isSameQueue
+    }
+
     /// The end record of a change whose process was killed.
     package func interrupted(at time: Date) -> ActionRecord {
         var end = self

@@ -152,6 +152,21 @@ struct MovingMessagesTests {
         #expect(state.refusal(of: .move) == nil)
     }
 
+    @Test("a move that has ended does not hide an interrupted move of the same console on another broker")
+    func interruptedBesideAnother() throws {
+        let folder = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
+        defer { try? FileManager.default.removeItem(at: folder) }
+        let log = ActionLog(file: folder.appending(path: "actions.jsonl"))
+        let move = Mutation.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
+        let interrupted = ActionRecord(move, endpoint: "here", time: Date(timeIntervalSince1970: 0))
+        var finished = ActionRecord(move, endpoint: "there", time: Date(timeIntervalSince1970: 1))
+        try log.append(interrupted)
+        try log.append(finished)
+        finished.outcome = .accepted
+        try log.append(finished)
+        #expect(try log.claimInterruptedMoves() == [interrupted])
+    }
+
     @Test("a move whose process was killed is told of once, with the messages that are at both places")
     func interrupted() throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
