@@ -106,6 +106,7 @@ package struct EventHistory: Sendable {
         let endedKeys = previousSeverities.keys.filter { peakSeverities[$0] == nil }
         let startEvents = newOrWorseProblems.map { LoggedEvent($0, at: now) }
         let endEvents = endedKeys.compactMap { Self.endEvent(ofProblem: $0, monitor, at: now) }
+            .sorted { ($0.subject, $0.text) < ($1.subject, $1.text) }
         addProblemEvents(startEvents + endEvents, at: now)
     }
 

@@ -41,8 +41,6 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package var keepsHistory = false
     /// Whether ``Inspecting/nodes()`` lists the whole cluster. LavinMQ lists only the node that answers.
     package var listsAllNodes: Bool
-    /// Whether a purge reports how many messages it removed.
-    package var purgeCounts: Bool
     /// Whether the broker supports policies (``Administering/setPolicy(_:)``).
     package var hasPolicies: Bool
     /// Whether faults can be injected into its nodes and links (``FaultInjecting``).
@@ -60,8 +58,7 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package static func embedded(version: String) -> EndpointCapabilities {
         EndpointCapabilities(
             product: .warren, version: version, isEmbedded: true, statisticsInterval: .zero,
-            sortsAndFilters: true, listsWithoutStatistics: true, listsAllNodes: true, purgeCounts: true,
-            hasPolicies: true)
+            sortsAndFilters: true, listsWithoutStatistics: true, listsAllNodes: true, hasPolicies: true)
     }
 
     /// Creates capabilities. The defaults are those that every endpoint has.
@@ -69,8 +66,7 @@ package struct EndpointCapabilities: Hashable, Sendable {
         product: Product, version: String, isEmbedded: Bool = false,
         statisticsInterval: Duration = .seconds(5), maximumPageSize: Int = EndpointCapabilities.largestPage,
         sortsAndFilters: Bool = false, listsWithoutStatistics: Bool = false, listsAllNodes: Bool = false,
-        purgeCounts: Bool = false, hasPolicies: Bool = false, injectsFaults: Bool = false,
-        recordsTimeline: Bool = false
+        hasPolicies: Bool = false, injectsFaults: Bool = false, recordsTimeline: Bool = false
     ) {
         self.product = product
         self.version = version
@@ -80,7 +76,6 @@ package struct EndpointCapabilities: Hashable, Sendable {
         self.sortsAndFilters = sortsAndFilters
         self.listsWithoutStatistics = listsWithoutStatistics
         self.listsAllNodes = listsAllNodes
-        self.purgeCounts = purgeCounts
         self.hasPolicies = hasPolicies
         self.injectsFaults = injectsFaults
         self.recordsTimeline = recordsTimeline
