@@ -140,6 +140,21 @@ private struct QueueWithSamples: Decodable {
     }
 }
 
+extension KeptCounters {
+    /// The samples without the zeros that RabbitMQ reports for the time before it began to measure, for example before
+    /// a node restarted.
+    ///
+    /// Nothing marks those zeros. They are recognised by the sample that follows them: if it has more messages than
+    /// were published, the messages may have been there all along.
+    var withoutPadding: KeptCounters {
+        let oldestNonzeroIndices = figures.values.compactMap { samples in samples.lastIndex { $0 > 0 } }
+        guard let firstMeasured = oldestNonzeroIndices.max() else { return self }
+        func firstValue(of name: String) -> Int { figures[name]?.dropFirst(firstMeasured).first ?? 0 }
+        guard firstValue(of: "messages") > firstValue(of: "publish") else { return self }
+        return KeptCounters(figures: figures.mapValues { Array($0.prefix(firstMeasured + 1)) })
+    }
+}
+
 /// The `samples` in the `…_details` of an object and of its `message_stats`.
 private struct Samples: Decodable {
     private struct Details: Decodable {
@@ -181,7 +196,7 @@ private struct Samples: Decodable {
         // Drop the samples that lie in the future, so that the same index means the same time in every series.
         let cutoff = now ?? .max
         let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > cutoff }.map(\.sample) }
-        counters = KeptCounters(figures: figures)
+        counters = KeptCounters(figures: figures).withoutPadding
     }
 
     /// The timestamp after which samples lie in the future; nil if there are no samples. A queue's gauges have one more

@@ -219,6 +219,25 @@ import WarrenManagementModel
         #expect(try samples(#"{"messages_ready_details": \#(series([0, 0]))}"#).isEmpty)
     }
 
+    @Test("a backlog that has survived a restart does not seem to have arrived all at once")
+    func backlogBeforeStart() {
+        let restarted = KeptCounters(figures: ["messages": [2_600, 2_700, 0, 0], "publish": [40, 10, 0, 0]])
+        #expect(restarted.withoutPadding.figures == ["messages": [2_600, 2_700], "publish": [40, 10]])
+        let withoutClients = KeptCounters(figures: ["messages": [7, 7, 0]])
+        #expect(withoutClients.withoutPadding.figures == ["messages": [7, 7]])
+    }
+
+    @Test(
+        "the zeros of a queue that really was empty are kept",
+        arguments: [
+            ["messages": [900, 400, 0, 0], "publish": [900, 400, 0, 0]],
+            ["messages": [900, 400, 0, 0], "ack": [5, 5, 5, 5]],
+            ["messages": [0, 0, 0, 0]],
+        ])
+    func emptyBefore(figures: [String: [Int]]) {
+        #expect(KeptCounters(figures: figures).withoutPadding.figures == figures)
+    }
+
     @Test("two samples of a counter give a rate only if they are at least a second apart", arguments: [0, 999, 1_000])
     func closeSamples(milliseconds: Int) throws {
         let kept = try samples(
