@@ -58,7 +58,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             let directory = try DataDirectory(path: data.path, isMember: membership != nil)
             if isJournalGone, !data.salvages { throw directory.missingJournalError }
             if let membership {
-                // A member of a cluster stores its incarnation (the number of this start) beside its journal.
+                // A member of a cluster stores its incarnation (the number of this start) beside its journal. Keeping
+                // it above the clock ensures that none is reused, even if that file is lost or restored from a copy.
                 let wallClockSeconds = UInt64(Date().timeIntervalSince1970)
                 configuration.cluster = membership(try directory.raiseIncarnation(above: wallClockSeconds))
             }

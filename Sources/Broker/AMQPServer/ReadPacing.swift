@@ -42,7 +42,9 @@ struct ReadPacing {
         lastReadAt = now
         let isWorthPausing = publishes < Self.fullReadPublishes && publishesPerPause >= Self.minGatheredPublishes
         // A client that waits for replies after only a few publishes would be slowed down by a pause.
-        wasPaused = isWorthPausing && lead >= Self.leadFactor * publishesPerPause
+        let sendsWithoutWaiting = lead >= Self.leadFactor * publishesPerPause
+        // Keep the decision, so that the next read can judge what the pause has gathered.
+        wasPaused = isWorthPausing && sendsWithoutWaiting
         return wasPaused
     }
 

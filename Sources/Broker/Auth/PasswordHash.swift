@@ -19,7 +19,8 @@ package struct PasswordHash: Hashable, Sendable {
         case md5 = "rabbit_password_hashing_md5"
 
         fileprivate func digest(of bytes: [UInt8]) -> [UInt8] {
-            var digest = [UInt8](repeating: 0, count: 64)
+            let longestDigestBytes = 64
+            var digest = [UInt8](repeating: 0, count: longestDigestBytes)
             switch self {
             case .sha256: warren_sha256(bytes, bytes.count, &digest)
             case .sha512: warren_sha512(bytes, bytes.count, &digest)

@@ -31,6 +31,7 @@ struct BodyReader: RouterMiddleware {
         } catch {
             throw error as? APIFailure ?? APIFailure.bad("the body ended before its end")
         }
+        // A chunked body counts even if it is empty, because its end may have taken a while to arrive.
         let hasBody = !body.isEmpty || request.headers.contains(.transferEncoding)
         guard hasBody else { return try await next(request, context) }
         var context = context

@@ -64,8 +64,8 @@ struct Columns {
 }
 
 extension APIReply {
-    /// The reply to a GET, sorted and reduced to the columns that the query asks for. A paged reply is not sorted here,
-    /// because it was sorted before paging.
+    /// The reply to a GET, sorted and reduced to the columns that the query asks for. Only an array is sorted here. A
+    /// paged reply is an object, and its items were sorted before paging.
     func shaped(by query: [String: String]) throws(APIFailure) -> APIReply {
         guard status == 200, headers[.contentType] == "application/json" else { return self }
         var reply = self

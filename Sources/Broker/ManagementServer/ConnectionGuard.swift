@@ -15,7 +15,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     static let stopDelay = TimeAmount.seconds(5)
 
     /// Called with the address of a client that does not speak HTTP, and with the reason for closing.
-    private let closed: (_ address: String, _ reason: String) -> Void
+    private let reportClosed: (_ address: String, _ reason: String) -> Void
     /// Requests whose headers have arrived and whose answer is not written yet.
     private var unansweredRequests = 0
     private var isReadingBody = false
@@ -28,7 +28,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// Completes when the most recent answer has been written to the socket.
     private var lastAnswer: EventLoopFuture<Void>?
 
-    init(closed: @escaping (_ address: String, _ reason: String) -> Void = { _, _ in }) { self.closed = closed }
+    init(closed: @escaping (_ address: String, _ reason: String) -> Void = { _, _ in }) { reportClosed = closed }
 
     /// Tracks which requests have begun and whether a body is still arriving. Drops all input while draining.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -59,9 +59,11 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     /// Reports a client whose first bytes are not an HTTP method, as happens when it speaks TLS to a plain port.
+    /// Input that arrives while draining is dropped, so its errors are not reported.
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if error as? HTTPParserError == .invalidMethod, !isDraining {
-            closed(APIClient(context.channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
+            reportClosed(
+                APIClient(context.channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
         }
         context.fireErrorCaught(error)
     }

@@ -37,28 +37,28 @@ private final class JSONText {
     // Exclusivity checks are off, because they took a third of the time for a long list.
     @exclusivity(unchecked) var bytes: [UInt8] = []
     /// For each open object or array, the character that closes it, and whether it has items.
-    @exclusivity(unchecked) private var open: [(end: UInt8, hasItems: Bool)] = []
+    @exclusivity(unchecked) private var openContainers: [(end: UInt8, hasItems: Bool)] = []
 
     /// Begins an object or array with the bracket `start`, and remembers the bracket `end` for closing it. Does nothing
     /// if the value at this level has begun one already, because a value may ask for its container more than once.
     func open(_ start: UInt8, _ end: UInt8, at level: Int) {
-        let isFirstRequest = open.count == level
+        let isFirstRequest = openContainers.count == level
         guard isFirstRequest else { return }
         bytes.append(start)
-        open.append((end, false))
+        openContainers.append((end: end, hasItems: false))
     }
 
     /// Closes the innermost objects and arrays until only `level` of them remain open.
     func close(to level: Int) {
-        while open.count > level, let last = open.popLast() { bytes.append(last.end) }
+        while openContainers.count > level, let last = openContainers.popLast() { bytes.append(last.end) }
     }
 
     /// Begins the next item of the object or array at nesting depth `level`. Closes any objects and arrays that the
     /// previous item left open, and writes a comma unless this is the first item.
     func beginItem(at level: Int) {
         close(to: level)
-        if open[level - 1].hasItems { bytes.append(UInt8(ascii: ",")) }
-        open[level - 1].hasItems = true
+        if openContainers[level - 1].hasItems { bytes.append(UInt8(ascii: ",")) }
+        openContainers[level - 1].hasItems = true
     }
 
     /// Begins the next field of an object by writing its key and the colon.

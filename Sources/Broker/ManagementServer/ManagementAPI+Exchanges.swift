@@ -66,6 +66,7 @@ extension ManagementAPI {
         let isEquivalent =
             existing.type == settings.type && existing.durable == settings.durable
             && existing.autoDelete == settings.autoDelete && existing.internal == settings.internal
+        // No built-in exchange is declared with an alternate exchange, so asking for one is a difference too.
         guard isEquivalent, settings.arguments["alternate-exchange"] == nil else {
             throw APIFailure.bad("inequivalent settings for exchange '\(id.name)' in vhost '\(id.vhost)'")
         }
@@ -186,7 +187,8 @@ extension ManagementAPI {
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
         // The location is relative to the request's path. Terraform's provider reads the `properties_key` from it.
-        let propertiesKey = binding.withPropertiesKey.propertiesKey ?? "~"
+        let keyOfPlainBinding = "~"  // It has neither a routing key nor arguments.
+        let propertiesKey = binding.withPropertiesKey.propertiesKey ?? keyOfPlainBinding
         let location = Self.pathSegment(binding.destination) + "/" + Self.pathSegment(propertiesKey)
         return APIReply(status: 201, headers: [.location: location])
     }

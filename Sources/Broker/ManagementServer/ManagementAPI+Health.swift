@@ -145,6 +145,7 @@ extension ManagementAPI {
     func checkMirrorSyncCritical(_ request: APIRequest) async throws -> APIReply {
         try await checkBeforeStop("There are classic mirrored queues without online synchronised mirrors") {
             queue, thisNode, runningNodes in
+            // An exclusive queue ends with its connection, so no mirror has to take it over.
             guard queue.node == thisNode, queue.exclusive != true, let mirrors = queue.synchronisedMirrors else {
                 return false
             }
@@ -186,7 +187,7 @@ extension ManagementAPI {
     }
 
     /// Runs a health check on the answering node, and replies with 200 if it passes or 503 if it fails. The check also
-    /// fails if the node does not answer, or refuses one of the check's requests.
+    /// fails if the node does not answer, or if one of the check's requests fails other than for lack of permission.
     private func check(_ judge: (_ thisNode: NodeCondition) async throws -> Verdict) async throws -> APIReply {
         let verdict: Verdict
         do {

@@ -45,7 +45,8 @@ extension ManagementAPI {
     /// because the nodes of a cluster share one process.
     func addingProcessStatistics(to nodes: [NodeInfo]) -> [NodeInfo] {
         // This process's statistics say nothing about nodes that run elsewhere.
-        guard endpoint is any NodeInspecting else { return nodes }
+        let areNodesInThisProcess = endpoint is any NodeInspecting
+        guard areNodesInThisProcess else { return nodes }
         let openFileCount = OpenFiles.count
         let limits = OpenFiles.maxCounts
         return nodes.map { node in

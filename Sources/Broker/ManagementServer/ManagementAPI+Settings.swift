@@ -13,6 +13,7 @@ extension ManagementAPI {
 
     /// Stores a setting. Replies with 201 if no setting of that kind and name existed before, and otherwise with 204.
     func set(_ setting: Setting) async throws -> APIReply {
+        // The detail, such as the exchange of a topic permission, does not count in whether the setting is new.
         var idWithoutDetail = setting.id
         idWithoutDetail.detail = nil
         let alreadyExists = try await has(idWithoutDetail)

@@ -179,6 +179,7 @@ extension APIRequest {
         let body = try json([String: JSONValue].self)
         let missing = names.filter { body[$0] == nil }
         guard missing.isEmpty else {
+            // The reason is a list of Erlang tuples, as in RabbitMQ.
             throw .bad("[" + missing.map { "{key_missing,\($0)}" }.joined(separator: ",") + "]")
         }
         return names.compactMap { body[$0] }

@@ -2,6 +2,8 @@ internal import WarrenManagementModel
 
 /// Warren's extensions to the API: the faults and the timeline of a cluster.
 extension ManagementAPI {
+    /// Replies with the last `seconds` of the timeline, 10 by default. A number above the maximum is not refused: it
+    /// gets the whole timeline.
     func timeline(_ request: APIRequest) async throws -> APIReply {
         guard let seconds = Int(request.query["seconds"] ?? "10"), seconds > 0 else {
             throw APIFailure.bad("seconds: a number from 1 to \(ClusterTimeline.secondsMax)")

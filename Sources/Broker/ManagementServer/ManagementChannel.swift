@@ -18,6 +18,8 @@ struct ManagementChannel: HTTPChannelHandler {
     typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
 
     private static let maxHeaderBytes = 16_384
+    /// How many received bytes may wait to be parsed. This leaves ample room for the largest headers.
+    private static let maxUnparsedBytes = 4 * maxHeaderBytes
     private static let maxHeaderCount = 1_000
     /// The size of a connection's read buffer. Fixed and small, because unauthenticated clients can open many
     /// connections.
@@ -52,7 +54,7 @@ struct ManagementChannel: HTTPChannelHandler {
         let pipeline = channel.pipeline.syncOperations
         let hasSpareDescriptors = try pipeline.withUnsafeTransportIfAvailable(
             of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
-        // The result is nil for a channel that has no socket to check.
+        // The result is nil for a channel that has no socket to check. Any error makes `setup` close the connection.
         guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
         try channel.syncOptions?.setOption(
             .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
@@ -72,7 +74,7 @@ struct ManagementChannel: HTTPChannelHandler {
         limits.maxHeaderListSize = Self.maxHeaderBytes
         limits.maxHeaderFieldCount = Self.maxHeaderCount
         return ByteToMessageHandler(
-            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.maxHeaderBytes)
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: Self.maxUnparsedBytes)
     }
 
     func handle(value: Value, logger: Logger) async { await handleHTTP(asyncChannel: value, logger: logger) }

@@ -26,20 +26,20 @@ struct Paging {
         usesRegex = query["use_regex"] == "true"
     }
 
-    /// The reply for one page of a list. Refuses a page that begins past the end. An empty list is reported as having 0
-    /// pages, as in RabbitMQ.
-    func reply<Item: Encodable>(_ page: Page<Item>) throws(APIFailure) -> APIReply {
-        let count = page.filteredCount
-        let precedingPages = self.page - 1
+    /// The reply for one page of a list. Refuses a page unless all pages before it are full; the page itself may be
+    /// empty. An empty list is reported as having 0 pages, as in RabbitMQ.
+    func reply<Item: Encodable>(_ contents: Page<Item>) throws(APIFailure) -> APIReply {
+        let count = contents.filteredCount
+        let precedingPages = page - 1
         let fullPages = count / size
         guard precedingPages <= fullPages else {
             throw APIFailure(
                 status: 400, error: "page_out_of_range",
-                reason: "Page out of range, page: \(self.page) page size: \(size), len: \(count)")
+                reason: "Page out of range, page: \(page) page size: \(size), len: \(count)")
         }
-        var page = page
-        if count == 0 { page.pageCount = 0 }
-        var reply = try APIReply.json(page)
+        var contents = contents
+        if count == 0 { contents.pageCount = 0 }
+        var reply = try APIReply.json(contents)
         reply.isPage = true
         return reply
     }

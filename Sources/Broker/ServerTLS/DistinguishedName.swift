@@ -72,6 +72,7 @@ struct DistinguishedName {
         guard let text = value.text else { return "#" + value.encodedBytes.map(hex).joined() }
         let lastIndex = text.utf8.count - 1
         return text.utf8.enumerated().map { index, byte in
+            // The range leaves out the tilde, because RabbitMQ escapes that too.
             let isPlainASCII = (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte)
             guard isPlainASCII else { return "\\" + hex(byte) }
             let character = Character(Unicode.Scalar(byte))

@@ -79,6 +79,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
     /// ``Verdict/unfinished``. If the main experiment was skipped, the verdict cannot be ``Verdict/holds``.
     package mutating func finish() {
         let checkVerdicts = checks.map { $0.verdict ?? .unfinished }
+        // `.skipped` is the mildest verdict of all, so it sets no limit.
         let mildestPossibleVerdict: Verdict = problems.isEmpty ? .skipped : .unfinished
         verdict = (checkVerdicts + [mildestPossibleVerdict]).max()
         let wasMainCheckSkipped = checks.contains { $0.isMain && $0.verdict == .skipped }

@@ -100,11 +100,14 @@ package final class MessageFileReader: @unchecked Sendable {
             do throws(SavedMessage.Flaw) { return try SavedMessage(line: text, decoder) } catch {
                 // A last line without a newline was cut off by an interrupted save. If it is the only line, the file
                 // may not be one of saved messages at all.
-                let isTruncated = !isEnded && line != 1
+                let isFirstLine = line == 1
+                let isTruncated = !isEnded && !isFirstLine
                 throw MessageFileError(
                     isTruncated
-                        ? "line \(line), the last of \(path), is truncated; an interrupted save leaves that message in its queue"
-                        : "line \(line) of \(path) is not a saved message: \(error.text); fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
+                        ? "line \(line), the last of \(path), is truncated; "
+                            + "an interrupted save leaves that message in its queue"
+                        : "line \(line) of \(path) is not a saved message: \(error.text); "
+                            + "fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
                 )
             }
         }
@@ -234,7 +237,7 @@ package final class MessageFileWriter: @unchecked Sendable {
             do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
         }
         if unendedLine.isEmpty { return }
-        // The last line is not a truncated message, so keep it and add the missing newline.
+        // Remove a truncated message. Any other last line is kept, and gets its missing newline.
         guard isTruncated else { return try write(Data([newline])) }
         size -= off_t(unendedLine.count)
         guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
@@ -298,6 +301,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         var openFile = stat()
         var fileAtPath = stat()
         guard fstat(descriptor, &openFile) == 0 else { throw MessageFileError(cannot: "write", path) }
+        // Even if a check below fails, `close` must not remove `path`, which may now be another program's file.
         isNew = false
         guard openFile.st_size == expected else {
             throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
@@ -305,7 +309,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         let isInPlace =
             stat(path, &fileAtPath) == 0 && fileAtPath.st_dev == openFile.st_dev && fileAtPath.st_ino == openFile.st_ino
         if isInPlace { return }
-        // Undo the last write, which is reported as failed.
+        // Undo the last write, which is reported as failed. `size` does not include it yet.
         _ = ftruncate(descriptor, size)
         let wasDeleted = openFile.st_nlink == 0
         guard wasDeleted, size > 0 else {

@@ -63,6 +63,7 @@ package struct MessageSelection: Hashable, Sendable {
             return String(isQuoted ? text.dropFirst().dropLast() : text)
         }
         let agePrefixLength = "age>".count
+        // A lone "!" is not a negation, and neither is a word that begins with "!!".
         let isNegated = word.count > 1 && word.first == "!" && word.dropFirst().first != "!"
         if isNegated { return .not(try condition(word.dropFirst())) }
         if word.hasPrefix("age>") { return .olderThan(try parseAge(word.dropFirst(agePrefixLength))) }

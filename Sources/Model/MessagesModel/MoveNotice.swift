@@ -98,6 +98,8 @@ package struct MoveNotice: Hashable, Sendable {
                     "dropped"
                 }
             let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
+            // An order that holds no messages puts some back only if it stops early. The hazards that dead-letter a
+            // message arise from putting it back.
             let appliesOnlyOnFailure = !order.holdsMessages && hazard.deadLetters
             warnings.append(appliesOnlyOnFailure ? Self.earlyStopPrefix + sentence : sentence)
         }
@@ -119,7 +121,7 @@ package struct MoveNotice: Hashable, Sendable {
     // MARK: The target
 
     /// Adds one warning for each hazard by which a target queue could drop messages. If several queues have the same
-    /// hazard, the warning names the first and counts the others.
+    /// hazard, the warning names the one that sorts first and counts the others.
     private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
         var queuesByHazard: [(hazard: Hazard, queues: Set<ExactName>)] = []
         for (queue, hazard) in losses {
@@ -147,9 +149,10 @@ package struct MoveNotice: Hashable, Sendable {
 
     private mutating func warnOfOtherPublishers() {
         guard !droppingTargets.isEmpty else { return }
-        let names = Figures.some(droppingTargets.sorted().map(\.wrappedValue))
+        let abridgedNames = Figures.some(droppingTargets.sorted().map(\.wrappedValue))
         warnings.append(
-            "A length limit drops the oldest messages of \(names). Warren stays within that limit, but other publishers can still exceed it and cause drops."
+            "A length limit drops the oldest messages of \(abridgedNames). Warren stays within that limit, "
+                + "but other publishers can still exceed it and cause drops."
         )
     }
 
@@ -267,7 +270,8 @@ package struct MoveNotice: Hashable, Sendable {
     /// Warns of the hazards of the queues that any message could reach from the target exchange. The temporary queues
     /// of tails are ignored.
     private mutating func describeTargetExchange(_ exchange: String, in topology: VhostTopology, _ plan: MovePlan) {
-        let queues = topology.route(from: exchange, keys: nil).queues.lazy
+        let routeOfAnyMessage = topology.route(from: exchange, keys: nil)
+        let queues = routeOfAnyMessage.queues.lazy
             .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
         let losses = queues.flatMap { queue in queue.losses().map { (queue: queue.queue.name, hazard: $0) } }
         warn(of: losses.prefix(Self.maxExchangeHazards), plan.order)
@@ -373,7 +377,8 @@ extension Hazard {
     fileprivate func sentence(whenAddedTo queue: String) -> String {
         switch self {
         case .expiry(let ttl, _): "In \(queue), a message expires after \(ttl.asDuration) and may then be dropped."
-        case .deletion(0): "The broker deletes \(queue) with its messages when its last client leaves."
+        case .deletion(afterMilliseconds: 0):
+            "The broker deletes \(queue) with its messages when its last client leaves."
         case .deletion(let time):
             "The broker deletes \(queue) with its messages if it is unused for \(time.asDuration)."
         case .unknownSetting(let name): "Warren does not know the setting \(name) of \(queue); it may drop messages."

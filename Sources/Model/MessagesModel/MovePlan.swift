@@ -111,9 +111,11 @@ package struct MovePlan: Sendable {
         return protocolsOfClients.union(protocolsOfMessages)
     }
 
-    /// Throws if the exchange or queue that the order names as its target does not exist, or cannot be used.
+    /// Throws if the exchange or queue that the order names as its target does not exist, or cannot be used. A
+    /// `notBegun` error leaves the name of the operation empty, because ``read(_:at:to:)`` fills it in.
     private func checkTarget() throws(EndpointError) {
         guard let target else { return }
+        // The default exchange, whose name is empty, always exists.
         if case .exchange(let name) = order.target, !name.isEmpty, target.exchange(name) == nil {
             throw .notFound("exchange '\(name)' in vhost '\(target.vhost)'")
         }
@@ -167,17 +169,17 @@ package struct MovePlan: Sendable {
     }
 
     /// The queues that were bound to these exchanges after this plan was read, and so may have received copies of its
-    /// messages.
+    /// messages. The temporary queues of Warren's own tails are left out.
     /// - Throws: If the bindings cannot be read.
     package func lateSubscribers(of exchanges: Set<ExactName>, at endpoint: any Inspecting) async throws(EndpointError)
         -> Set<ExactName>
     {
-        guard let target, !exchanges.isEmpty else { return [] }
-        let currentTopology = try await VhostTopology.read(target.vhost, at: endpoint)
+        guard let plannedTopology = target, !exchanges.isEmpty else { return [] }
+        let currentTopology = try await VhostTopology.read(plannedTopology.vhost, at: endpoint)
         func queues(in topology: VhostTopology) -> Set<ExactName> {
             Set(exchanges.flatMap { topology.route(from: $0.wrappedValue, keys: nil).queues })
         }
-        let newQueues = queues(in: currentTopology).subtracting(queues(in: target))
+        let newQueues = queues(in: currentTopology).subtracting(queues(in: plannedTopology))
         return newQueues.filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
     }
 
@@ -234,9 +236,10 @@ package struct MovePlan: Sendable {
     /// The ways in which the source could lose a message that it has just delivered. If `isHeld` is true, the message
     /// stays unacknowledged until the end of the move. Otherwise it is requeued only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
-        // Fast path for most messages of a plain move.
+        // Fast path for most messages of a plain move: this would be their first return, which is known to be safe.
         if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }
-        let heldSinceSeconds = isHeld ? message.receivedAt / 1_000 : nil
+        let millisecondsPerSecond = 1_000
+        let heldSinceSeconds = isHeld ? message.receivedAt / millisecondsPerSecond : nil
         return source?.losses(returning: message.facts, heldSince: heldSinceSeconds) ?? []
     }
 
@@ -250,10 +253,11 @@ package struct MovePlan: Sendable {
     /// The ways in which the queues of a placement could lose a message. It is empty if at least one of the queues is
     /// certain to keep the message.
     func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
+        // Even a queue that loses nothing by itself can lose a message that has its own TTL.
         guard placement.mayLose || message.properties.expiration != nil else { return [] }
         var facts = message.facts
-        // Ignore the message's own TTL, because expiry would have lost the message in the source too. But if the source
-        // would have dead-lettered it to a queue that keeps it, expiry at the target is a new risk.
+        // That TTL is a new risk only if the source would have dead-lettered the message to a queue that keeps it.
+        // Otherwise expiry would have lost the message in the source too.
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
         // A message that is sent back to its origin loses its `x-death` header, so it is in no dead-letter cycle.

@@ -163,10 +163,10 @@ package struct MoveRouter: Sendable {
     /// warned. A copy or a restore loses nothing, because the original remains.
     private func needsWarningAboutProtocol(_ message: ReadMessage) -> Bool {
         let replacesOriginal = plan.order.target != .nowhere && !plan.order.keeps && !plan.order.isRestore
-        guard replacesOriginal, !plan.order.allowsConversion, let otherProtocol = OtherProtocol(of: message) else {
-            return false
-        }
-        return !plan.protocols.contains(otherProtocol)
+        let acceptsLostFields = plan.order.allowsConversion
+        guard replacesOriginal, !acceptsLostFields, let otherProtocol = OtherProtocol(of: message) else { return false }
+        let wasWarned = plan.protocols.contains(otherProtocol)
+        return !wasWarned
     }
 
     /// Routes a message according to the order's target: a conversion's temporary queue, an exchange, a named queue, or
@@ -210,6 +210,7 @@ package struct MoveRouter: Sendable {
         guard case .goes(let wayBack) = returnDecision else { return returnDecision }
         let isReaddressed = wayBack.losesRetryRoute || wayBack.change == .key || wayBack.deadLetters != .none
         if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
+        // A conversion uses the message's current address, which always has a routing key.
         let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
         guard case .goes(var placement) = decision else { return decision }
         // Check the permission that is needed to move the message back from the temporary queue. The permission for the
@@ -330,9 +331,10 @@ package struct MoveRouter: Sendable {
     private func losesRetryRoute(_ address: Address, by way: Placement, to name: ExactName, _ topology: VhostTopology)
         -> Bool
     {
-        guard way.change == .exchange, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion else {
-            return false
-        }
+        // A way that changes the key makes it the queue's name, which always leads to the queue.
+        guard way.change == .exchange else { return false }
+        // A conversion's exchange is temporary, so it was never a lasting route for retries.
+        guard let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion else { return false }
         let queuesBefore = topology.route(from: exchange, keys: [way.key]).queues
         let queuesAfter = topology.route(from: way.exchange, keys: [way.key]).queues
         return queuesBefore.contains(name) && !queuesAfter.contains(name)
@@ -343,8 +345,9 @@ package struct MoveRouter: Sendable {
         let order = plan.order
         // A restore warns of this beforehand. A conversion checked each message on its way to the temporary queue.
         if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
-        // A message whose original routing key was not recorded must get a new one. The warning about that is shown
-        // when the user reviews a list of messages.
-        return address.keys.isEmpty && !order.listed.isEmpty && order.isReviewed
+        // A message whose original routing key was not recorded must get a new one, which may also route its dead
+        // letter. The warning about that is shown when the user reviews a list of messages.
+        let hasReviewedList = !order.listed.isEmpty && order.isReviewed
+        return address.keys.isEmpty && hasReviewedList
     }
 }

@@ -32,7 +32,8 @@ package protocol PermissionChecking: MessageMoving {
 extension PermissionChecking {
     /// Checks a plan that sends messages back to where they failed, before any message is read.
     ///
-    /// This matters only if requeueing could drop a message, because each message that is read must then be published.
+    /// The check is needed only if requeueing could drop a message. In that case, a message that has been read but
+    /// cannot be published is at risk.
     /// - Returns: Why the messages could not be published (a missing permission or a full origin), or else nil.
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
@@ -53,6 +54,7 @@ extension PermissionChecking {
         else { return nil }
         let consumers = try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0
         guard consumers == 0 else { return nil }
+        // Statistics lag by seconds, so the backlog is read again without them.
         let backlog = try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0
         // How many more messages fit into the origin.
         let room = max(0, limit - max(0, backlog))

@@ -117,17 +117,19 @@ package struct RestoreNotes: Sendable {
         // A file into which the console took a whole queue has an exact record of its restored lines. Such a file gets
         // a count of the duplicates instead of the general warning.
         let takenFile = TakenFile(path: file.path)
+        let hasExactRecord = takenFile != nil
         if skippedCount > 0 {
             warnings.append(
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
-        } else if !notes.isResumed(by: file), takenFile == nil, let earlierRestore = notes.history?.summary {
+        } else if !notes.isResumed(by: file), !hasExactRecord, let earlierRestore = notes.history?.summary {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
             warnings.append(
                 "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
         }
         let restoredLines = takenFile?.restored ?? []
-        let duplicateCount = order.listed.compactMap(\.offset).count(where: restoredLines.contains)
+        let linesToRestore = order.listed.compactMap(\.offset)
+        let duplicateCount = linesToRestore.count(where: restoredLines.contains)
         if duplicateCount > 0 {
             warnings.append("This duplicates \(duplicateCount.counting("message")) that you have already restored.")
         }
@@ -141,6 +143,7 @@ package struct RestoreNotes: Sendable {
 
     /// Whether a restore continues an earlier one, because it begins at or after the line at which that one stopped.
     private func isResumed(by file: RestoreFile) -> Bool {
+        // A restore that stopped at line 1 left nothing to skip, so the next one starts afresh.
         guard let nextLine, nextLine > 1 else { return false }
         // Without a first line, a restore resumes where the earlier one stopped.
         guard let firstLine = file.firstLine else { return true }

@@ -77,8 +77,8 @@ package struct SavedMessage: Hashable, Sendable {
         if texts.contains(where: { $0.utf8.count > maxShortStringBytes }) {
             throw Flaw("a property exceeds 255 bytes")
         }
-        // Validate only headers below the size limit. Larger ones are left to the broker, which decides how large
-        // they may be.
+        // `flaw` would also reject headers for exceeding `byteLimit`. Skip it for such large ones, because the broker
+        // decides how large they may be.
         if encodedSize < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
             throw Flaw("its headers cannot be sent: \(flaw)")
         }
@@ -90,9 +90,9 @@ package struct SavedMessage: Hashable, Sendable {
             var reader = WireReader(bytes)
             return try BasicProperties(decoding: &reader)
         }
-        // Store a body with control characters as Base64, because JSON would escape each of them with six bytes.
-        let hasControlCharacters = body.contains { $0 < UInt8(ascii: "\t") }
-        let bodyText = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
+        // Store a body with the bytes 0 to 8 as Base64: text has none, and JSON escapes most of them with six bytes.
+        let looksBinary = body.contains { $0 < UInt8(ascii: "\t") }
+        let bodyText = looksBinary ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
         // The key and the properties are also stored as Base64 if their readable form would not restore every byte.
         let isKeyExact = keyText.utf8.elementsEqual(key)
@@ -274,6 +274,7 @@ private struct Entry: Codable {
         case .int8, .uint8, .int16, .uint16, .int32, .uint32: try fields.encode(value.integer, forKey: .value)
         case .int64(let number): try write(number, fitsJSON: number.magnitude < exactDoubleLimit)
         case .timestamp(let number): try write(number, fitsJSON: number < exactDoubleLimit)
+        // JSON has no number for infinity or NaN. Zero and subnormal numbers are written as text too.
         case .float(let number): try write(number, fitsJSON: number.isNormal)
         case .double(let number): try write(number, fitsJSON: number.isNormal)
         case .decimal(let scale, let digits):

@@ -38,7 +38,9 @@ package struct TailPlan: Hashable, Sendable {
     /// copy to an additional binding without taking the message from another queue.
     package static func refusal(of exchange: ExchangeInfo) -> String? {
         if exchange.name.isEmpty { return "the default exchange allows no bindings, so its messages cannot be copied" }
-        guard let type = exchange.type, !["direct", "fanout", "topic", "headers"].contains(type) else { return nil }
+        guard let type = exchange.type else { return nil }
+        let isStandardType = ["direct", "fanout", "topic", "headers"].contains(type)
+        if isStandardType { return nil }
         return "an exchange of type \(type) may route messages to the tail instead of its queues"
     }
 
@@ -47,15 +49,14 @@ package struct TailPlan: Hashable, Sendable {
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
         var exchange = try await findExchange(order.exchange, at: endpoint)
         if order.takesUnroutable {
-            // This tail adds a binding that matches every message, so an alternate exchange would no longer get any. A
-            // policy can set an alternate exchange too, so copy that into the arguments, which `catchAllBinding`
-            // checks.
             let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
             let broker = try await endpoint.capabilities()
             let index = PolicyIndex(policies, on: broker)
+            // `catchAllBinding` refuses an exchange that has an alternate exchange, but looks only at the arguments. So
+            // put the alternate exchange there even if a policy sets it.
             exchange.arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
             let policySettings = index.definition(exchange.policy, in: exchange.vhost)
-            // Only on LavinMQ could the new binding also affect the exchanges that are bound to this one.
+            // Only on LavinMQ could the new binding also affect the exchanges that route to this one.
             let incoming = broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : []
             try checkSources(policySettings, incoming: incoming)
         }
@@ -64,10 +65,12 @@ package struct TailPlan: Hashable, Sendable {
 
     /// Throws if a catch-all binding could divert messages from the alternate exchange of another exchange.
     ///
-    /// This can happen in two ways. Federation copies the binding to the upstream exchange. And LavinMQ 2.9 uses an
-    /// exchange's alternate whenever no queue is reached, even if the message has followed a binding to the tailed
-    /// exchange. `settings` is the definition of the tailed exchange's policy, and `incoming` are the bindings to it
-    /// from other exchanges.
+    /// - The upstream of a federated exchange is at risk, because federation copies the binding to it.
+    /// - On LavinMQ 2.9, so is any exchange that routes to the tailed one. It uses its alternate exchange whenever a
+    ///   message reaches no queue in the end, and with the binding the message would reach the tail's queue.
+    ///
+    /// - Parameter settings: The definition of the tailed exchange's policy.
+    /// - Parameter incoming: The bindings from other exchanges to the tailed one.
     static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
         if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
             throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
@@ -125,7 +128,7 @@ package struct TailPlan: Hashable, Sendable {
     }
 
     /// The bindings that select exactly those messages that match both the tail's `key` and one of the `originals`. An
-    /// empty key matches all messages. `type` is the type of the exchange.
+    /// empty key matches all messages. `type` is the type of the exchange; for fanout and headers, `key` must be empty.
     private static func copies(
         of originals: [BindingInfo], type: String, key: String
     ) throws(EndpointError) -> Set<Binding> {

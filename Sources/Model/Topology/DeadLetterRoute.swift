@@ -24,8 +24,10 @@ extension RoutingTable {
     package func deadLetterRoutes(of queue: QueueID, exchange: String, key: String?, limit: Int) -> [DeadLetterRoute] {
         let exchange = ObjectID(vhost: queue.vhost, name: exchange)
         let deadLetterKeys: [String?] = if let key { [key] } else { keys(into: queue) }
-        return deadLetterKeys.map { key in
-            DeadLetterRoute(key: key, route: route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: limit))
+        return deadLetterKeys.map { deadLetterKey in
+            // A key that cannot be known is nil, which finds the route of any message.
+            let routingKeys = deadLetterKey.map { [Array($0.utf8)] }
+            return DeadLetterRoute(key: deadLetterKey, route: route(from: exchange, keys: routingKeys, limit: limit))
         }
     }
 }

@@ -113,11 +113,11 @@ package struct Forwarder: Hashable, Sendable {
         guard let source, source.isLocal else { return false }
         if source.isQueue { return source.id == queue }
         // The source is an exchange. A federation link consumes from a queue of its own in that exchange's vhost.
-        guard kind == .exchangeLink, let exchange = destination?.id, queue.vhost.exact == source.id.vhost.exact else {
-            return false
-        }
+        let upstream = source.id
+        guard kind == .exchangeLink, let downstream = destination?.id else { return false }
+        guard queue.vhost.exact == upstream.vhost.exact else { return false }
         // RabbitMQ names the queue after both exchanges, with the cluster's name between them.
-        return queue.name.hasPrefix("federation: \(source.id.name) -> ") && queue.name.hasSuffix(":\(exchange.name)")
+        return queue.name.hasPrefix("federation: \(upstream.name) -> ") && queue.name.hasSuffix(":\(downstream.name)")
     }
 }
 
@@ -174,6 +174,8 @@ extension RoutingTable {
         let exchange = end.isQueue ? ObjectID(vhost: end.id.vhost, name: "") : end.id
         let key = end.isQueue ? end.id.name : end.key
         guard exchanges[exchange] != nil else { return nil }
-        return route(from: exchange, keys: key.map { [Array($0.utf8)] })
+        // Without a fixed key, each message keeps its own, so any key is possible.
+        guard let key else { return route(from: exchange, keys: nil) }
+        return route(from: exchange, keys: [RoutingKey(key.utf8)])
     }
 }

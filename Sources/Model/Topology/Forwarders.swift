@@ -42,18 +42,12 @@ package struct Forwarders: Sendable {
         async let parameterList = outcome { () async throws(EndpointError) in
             try await configuring?.runtimeParameters(vhost: nil) ?? []
         }
-        var lacksMonitoringTag = false
-        // Returns nil for a list that the broker refused, and rethrows any other error.
-        func unlessRefused<Value>(_ list: Result<Value, EndpointError>, needsMonitoringTag: Bool)
-            throws(EndpointError) -> Value?
-        {
-            guard case .failure(let error) = list, error.isRefusal else { return try list.get() }
-            if case .forbidden = error, needsMonitoringTag { lacksMonitoringTag = true }
-            return nil
-        }
-        let shovels = try unlessRefused(await shovelList, needsMonitoringTag: true)
-        let links = try unlessRefused(await linkList, needsMonitoringTag: true)
-        let parameters = try unlessRefused(await parameterList, needsMonitoringTag: false)
+        let shovelResult = await shovelList
+        let shovels = try valueUnlessRefused(shovelResult)
+        let linkResult = await linkList
+        let links = try valueUnlessRefused(linkResult)
+        let parameters = try valueUnlessRefused(await parameterList)
+        let lacksMonitoringTag = isForbidden(shovelResult) || isForbidden(linkResult)
         var forwarders = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
         if shovels != nil || links != nil {
             // Only an administrator is shown the shovels and links of every vhost.
@@ -61,6 +55,18 @@ package struct Forwarders: Sendable {
         }
         if parameters == nil { forwarders.recordGapWithoutParameters(lacksMonitoringTag: lacksMonitoringTag) }
         return forwarders
+    }
+
+    /// Returns nil for a list that the broker refused, and rethrows any other error.
+    private static func valueUnlessRefused<Value>(_ list: Result<Value, EndpointError>) throws(EndpointError) -> Value?
+    {
+        guard case .failure(let error) = list, error.isRefusal else { return try list.get() }
+        return nil
+    }
+
+    private static func isForbidden<Value>(_ list: Result<Value, EndpointError>) -> Bool {
+        guard case .failure(.forbidden) = list else { return false }
+        return true
     }
 
     /// Records what is unknown, and why, after the broker has refused to list the parameters.

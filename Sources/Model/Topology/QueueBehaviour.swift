@@ -175,31 +175,35 @@ package struct QueueBehaviour: Sendable {
     private func deliveryLimitHazards(returning message: Message) -> [Hazard] {
         guard let (limit, counting) = deliveryLimit else { return [] }
         var hazards: [Hazard] = []
-        // If only lost connections count and the limit is at least the default, a message is very unlikely to be at the
-        // limit.
-        let isLikelyAtLimit = counting != .lostConnections || limit < Self.defaultDeliveryLimit
+        let countsEveryReturn = counting != .lostConnections
+        // Connections are rarely lost, so where only those count, a message is likely to reach only a low limit.
+        let isLikelyAtLimit = countsEveryReturn || Self.isLow(deliveryLimit: limit)
         // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
         // count (findings/upgrade-hides-delivery-count.sh).
-        let countsEveryReturn = counting != .lostConnections
         var count = message.deliveryCount
         if countsEveryReturn, let deliveryCount = count { count = max(deliveryCount, message.acquiredCount) }
         let reachesLimit = if let count { count >= limit } else { isLikelyAtLimit }
         if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
+        if countsEveryReturn { return hazards }
         // Even a return that does not count drops a message that is already over the limit.
-        guard !countsEveryReturn else { return hazards }
         let isOverLimit = if let count { count > limit } else { expectsDeadLetters(over: limit) }
         if isOverLimit { hazards.append(.overDeliveryLimit(limit)) }
         return hazards
     }
 
+    /// Whether a delivery limit is so low that a few failed deliveries may reach it.
+    private static func isLow(deliveryLimit: Int) -> Bool { deliveryLimit < defaultDeliveryLimit }
+
     /// The hazard that a message expires while it is held; nil if it will be back in the queue before it can expire.
     private func expiryHazard(for message: Message, heldSince since: Int) -> Hazard? {
         guard let ttl = ttl(of: message) else { return nil }
-        // `since`, `notBefore` and `latestReturn` are in seconds since 1970, and the TTL is in milliseconds.
-        let notBefore = message.arrivedAfter.map { arrival in min(arrival, since) + ttl / 1_000 }
+        let ttlSeconds = ttl / 1_000
+        // A message cannot have arrived later than it was delivered.
+        let earliestExpiry = message.arrivedAfter.map { arrival in min(arrival, since) + ttlSeconds }
         let latestReturn = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
-        let mayExpireWhileHeld = (notBefore ?? 0) <= latestReturn
-        return mayExpireWhileHeld ? .expiry(milliseconds: ttl, notBefore: notBefore) : nil
+        // If its arrival is not known, the message may expire at any time.
+        let mayExpireWhileHeld = (earliestExpiry ?? 0) <= latestReturn
+        return mayExpireWhileHeld ? .expiry(milliseconds: ttl, notBefore: earliestExpiry) : nil
     }
 
     /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source
@@ -207,7 +211,7 @@ package struct QueueBehaviour: Sendable {
     private func expectsDeadLetters(over limit: Int) -> Bool {
         let sources = topology?.possibleDeadLetterSources(of: queue.name) ?? []
         return sources.contains { source in
-            if limit < Self.defaultDeliveryLimit { return true }
+            if Self.isLow(deliveryLimit: limit) { return true }
             guard let sourceLimit = topology?.behaviour(of: source)?.deliveryLimit?.limit else { return false }
             return sourceLimit >= limit
         }
@@ -284,7 +288,7 @@ package struct QueueBehaviour: Sendable {
         guard hops < Self.maxHops, let (route, keys) = deadLetterRoute(keys: message.keys), !route.passesPlugin else {
             return false
         }
-        // A dead letter loses its own TTL.
+        // The message's own TTL is not copied, because dead-lettering removes it.
         var letter = Message(keys: keys)
         letter.deadLetteredBy = message.deadLetteredBy + [queue.name.exact]
         // The broker drops a dead letter instead of sending it round a cycle, so skip the queues that it has left.

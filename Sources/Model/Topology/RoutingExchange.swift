@@ -112,6 +112,8 @@ private struct BindingIndex {
         var matchesAnyWords = false
     }
 
+    /// The index of the root in `branches`.
+    private static let root = 0
     private static let oneWord = Word("*".utf8)
     private static let anyWords = Word("#".utf8)
 
@@ -141,28 +143,30 @@ private struct BindingIndex {
 
     /// Adds a binding to the branch that the words of its key lead to, creating the branches that are missing.
     private mutating func insert(_ bindingIndex: Int, at words: [Word]) {
-        var branch = 0
+        var branch = Self.root
         for word in words {
-            let next = branches[branch].next[word] ?? branches.count
-            if next == branches.count {
-                branches[branch].next[word] = next
+            if let existingChild = branches[branch].next[word] {
+                branch = existingChild
+            } else {
+                let newChild = branches.count
+                branches[branch].next[word] = newChild
                 branches.append(Branch(matchesAnyWords: isTopic && word == Self.anyWords))
+                branch = newChild
             }
-            branch = next
         }
         branches[branch].bindings.append(bindingIndex)
     }
 
     /// The bindings of a topic exchange whose key is `#`, so that they match every routing key.
     var catchAll: [Int] {
-        guard isTopic, let branchIndex = branches[0].next[Self.anyWords] else { return [] }
+        guard isTopic, let branchIndex = branches[Self.root].next[Self.anyWords] else { return [] }
         return branches[branchIndex].bindings
     }
 
     /// The bindings that match a routing key, with one array for each matching branch. All possible branches are
     /// followed at once, word by word, so no key takes exponential time.
     func matches(_ key: RoutingKey) -> [[Int]] {
-        var activeBranches = withEmptyMatches([0])
+        var activeBranches = withEmptyMatches([Self.root])
         for word in path(key) {
             activeBranches = withEmptyMatches(activeBranches.flatMap { nextBranches(from: $0, for: word) })
         }

@@ -171,6 +171,7 @@ package final class VhostTopology: Sendable {
             let reachedByName = queue.deadLetterRoute(keys: [nameAsKey])?.route.queues ?? []
             // If some destinations are unknown, a redirection cannot be ruled out.
             guard routeOfAnyKey.isComplete else { return true }
+            // The key can make a difference only if there are several queues, and the route to them is not certain.
             let keyChoosesQueue = !routeOfAnyKey.isExact && routeOfAnyKey.queues.count > 1
             if keyChoosesQueue, !reachedByName.isEmpty { return true }
             pendingQueues += routeOfAnyKey.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
@@ -255,8 +256,9 @@ extension QueueBehaviour {
         let nodes = try await nodesWithVersions(for: queue, at: endpoint)
         let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
         guard topology == nil else { return behaviour }
-        // Brokers that count this way, such as RabbitMQ 4.3, keep the delivery count of a dead letter, so it can arrive
-        // already over this queue's limit. Only the topology tells whether dead letters are routed here.
+        // Brokers that count only lost connections towards the delivery limit, such as RabbitMQ 4.3, keep the delivery
+        // count of a dead letter, so it can arrive already over this queue's limit. Only the topology tells whether
+        // dead letters are routed here.
         let mayGetDeadLettersOverLimit = behaviour.deliveryLimit?.counting == .lostConnections
         let needsTopology = behaviour.hasDeadLetterExchange || mayGetDeadLettersOverLimit
         guard needsTopology else { return behaviour }

@@ -23,7 +23,8 @@ struct ClusterLink {
 
     /// Writes a heartbeat, and which nodes are up as far as this node knows.
     mutating func write(_ heartbeat: PeerHeartbeat, upNodes: [UInt32] = []) {
-        write(.heartbeat, group: 0) { bytes in
+        let noGroup: UInt64 = 0
+        write(.heartbeat, group: noGroup) { bytes in
             bytes.appendNumber(heartbeat.from)
             bytes.appendNumber(heartbeat.to)
             bytes.appendNumber(heartbeat.incarnation)

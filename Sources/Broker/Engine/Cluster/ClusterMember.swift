@@ -69,7 +69,7 @@ final class ClusterMember {
     // MARK: Links
 
     /// Handles the bytes of one `send` call of a peer. The link is reset if the bytes are malformed or claim to come
-    /// from another node.
+    /// from another node. The bytes are ignored if there is no link to the peer, or if this node's disk has failed.
     func receive(_ bytes: UnsafeRawBufferPointer, from peer: UInt32) {
         guard node.store.failure == nil, links.contains(where: { $0.peer == peer }) else { return }
         var rest = bytes
@@ -219,7 +219,8 @@ final class ClusterMember {
         upHomes.removeAll { $0.node == peer }
         node.report(.node(name: node.nodeName(peer), isUp: false))
         scheduleDownNodeCheck(of: peer)
-        // Send the peer a heartbeat at once, so that it learns that this node considered it down.
+        // No link has opened, but this call sends the peer a heartbeat at once. From that it learns that this node
+        // considered it down.
         monitor.linkOpened(peer, into: &peerOutput)
         mirrors.peerDown(peer)
         relays.peerDown(peer)
@@ -353,6 +354,7 @@ final class ClusterMember {
             downNodeChecks[index].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
             guard isServing, metadata.group.role == .leader else { continue }
             let peer = downNodeChecks[index].peer
+            // Each node that is up has listed, in its last heartbeat, the nodes that it can reach.
             let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node, default: []].contains(peer) }
             guard !isReachableByOthers, let home = node.lastTransientHome(on: peer) else { continue }
             metadata.proposeNodeDown(home)

@@ -94,7 +94,8 @@ extension MetadataCommand {
         }
     }
 
-    /// Reads a command and its index. Throws if the bytes are malformed.
+    /// Reads a command and its index. Only a `change` has an index; for others it is 0. Throws if the bytes are
+    /// malformed.
     static func decode(
         _ bytes: UnsafeRawBufferPointer
     ) throws(WireError) -> (index: UInt64, command: MetadataCommand) {

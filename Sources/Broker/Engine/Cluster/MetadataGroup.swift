@@ -25,6 +25,8 @@ final class MetadataGroup: ReplicatedMachine {
         var retryAt: UInt64?
     }
 
+    private static let nanosecondsPerMillisecond: UInt64 = 1_000_000
+
     let configuration: ClusterConfiguration
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
@@ -95,7 +97,9 @@ final class MetadataGroup: ReplicatedMachine {
     /// Marks this node's member of the metadata group as having lost its data. It then waits for the leader to replace
     /// it. Pass `areOthersLost` if the node's members of quorum queues may have lost data too.
     func markLost(areOthersLost: Bool) {
-        join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
+        let emptyState = StoredState(snapshot: .beginning(.none))
+        // An empty member has no records in earlier segments of the journal.
+        join(emptyState, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
         replica.markLost()
     }
@@ -104,7 +108,8 @@ final class MetadataGroup: ReplicatedMachine {
     func begin(as member: MemberID) {
         // `join` replaces `replica`, which must keep its record of whether the node's other Raft groups lost data.
         let areOthersLost = replica.areOthersLost
-        join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
+        let emptyState = StoredState(snapshot: .beginning(.none))
+        join(emptyState, as: member, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
         replica.journalBeginning()
         resendProposals()
@@ -140,6 +145,7 @@ final class MetadataGroup: ReplicatedMachine {
             settings.mirrors = member.mirrors.initialMirrors(for: settings, named: name, in: host)
             if settings.isQuorum {
                 settings.members = node.quorumMembers(settings, in: configuration)
+                // The home of a quorum queue is its first leader, which must be one of these members.
                 settings.home = member.firstLeader(of: settings, in: node)
             }
             change = .declareQueue(virtualHost: host, name: name, settings: settings)
@@ -187,7 +193,7 @@ final class MetadataGroup: ReplicatedMachine {
                 node: configuration.node, incarnation: configuration.incarnation, number: outstanding[position].number,
                 floor: floor)
             let proposal = header.encoded(outstanding[position].command)
-            outstanding[position].retryAt = now + Limits.proposalRetryMilliseconds * 1_000_000
+            outstanding[position].retryAt = now + Limits.proposalRetryMilliseconds * Self.nanosecondsPerMillisecond
             if replica.isLeader {
                 // This node is the leader, so it appends the proposal as if another node had forwarded it.
                 receiveForwarded(proposal)
@@ -214,11 +220,12 @@ final class MetadataGroup: ReplicatedMachine {
         try? replica.propose(withNodesUp(proposal))
     }
 
-    /// Adds the nodes that are up to a `nodeStarted` proposal. Any other proposal is returned unchanged.
+    /// Completes a `nodeStarted` proposal with a list of the nodes that are up, other than the one that has started.
+    /// Any other proposal is returned unchanged.
     private func withNodesUp(_ proposal: [UInt8]) -> [UInt8] {
         guard let member = node.cluster else { return proposal }
         let command = proposal.dropFirst(MetadataProposal.headerBytes)
-        // Only a `nodeStarted` command has this flag.
+        // The flag is nil for any command other than `nodeStarted`.
         guard let hasLostData = MetadataCommand.hasLostData(command) else { return proposal }
         guard let header = proposal.withUnsafeBytes({ MetadataProposal($0) }) else { return proposal }
         var upHomes = (member.upHomes + [member.home]).filter { $0.node != header.node }
@@ -251,6 +258,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// Called after a disk failure. Sends the answers that wait for other nodes, and fails the proposals of the
     /// management API and of periodic checks. AMQP clients get no answer, because their connections close.
     func abandon() {
+        // With no peers left to wait for, every pending answer is ready.
         appliedByPeers = [:]
         sendReadyAnswers()
         failProposals { $0.origin.control != nil || $0.origin == .check }
@@ -260,10 +268,10 @@ final class MetadataGroup: ReplicatedMachine {
     private func deadline(of proposal: Outstanding) -> UInt64? {
         // The node's own housekeeping, such as announcing its start, is retried until it succeeds.
         if case .node = proposal.origin { return nil }
-        let usualDeadline = proposal.proposedAt + Limits.proposalMilliseconds * 1_000_000
+        let usualDeadline = proposal.proposedAt + Limits.proposalMilliseconds * Self.nanosecondsPerMillisecond
         guard replica.group.leader == nil else { return usualDeadline }
         let leaderlessWaitStart = max(proposal.proposedAt, leaderlessSince)
-        return min(usualDeadline, leaderlessWaitStart + Limits.leaderlessMilliseconds * 1_000_000)
+        return min(usualDeadline, leaderlessWaitStart + Limits.leaderlessMilliseconds * Self.nanosecondsPerMillisecond)
     }
 
     // MARK: Events
@@ -317,6 +325,7 @@ final class MetadataGroup: ReplicatedMachine {
             let answer = apply(command, of: proposal, at: entry.index)
             let isOwnProposal = proposal.node == configuration.node && proposal.incarnation == configuration.incarnation
             guard isOwnProposal else { return }
+            // The node has caught up once its latest `nodeStarted` is applied; an earlier one does not count.
             if case .nodeStarted = command, proposal.number == startProposalNumber { node.cluster?.caughtUp() }
             answerOwnProposal(proposal.number, command, with: answer, at: entry.index)
         }
@@ -340,6 +349,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Changes this node's copy of the metadata, and returns the answer for the request behind the proposal.
     private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> NodeAnswer {
+        // A change may add to the lists of auto-deleted exchanges, which only a node without a cluster needs.
         defer { node.clearDeletedExchanges() }
         switch command {
         case .change(let change):

@@ -41,16 +41,17 @@ extension ClusterMember {
 
     /// Chooses the home of a queue that is declared through this node. Only nodes that are up can be chosen.
     func home(of settings: QueueDefinition, in node: Node) -> QueueHome {
-        let candidates = (upHomes + [home]).sorted { $0.node < $1.node }
+        let thisNode = home
+        let candidates = (upHomes + [thisNode]).sorted { $0.node < $1.node }
         switch QueueLocator(settings) {
-        case .clientLocal: return home
+        case .clientLocal: return thisNode
         case .random: return candidates[node.randomNumber(below: candidates.count)]
         case .minMasters:
             var queueCounts: [UInt32: Int] = [:]
             for queue in node.topology.queues.slots {
                 if let home = queue?.home { queueCounts[home.node, default: 0] += 1 }
             }
-            return candidates.min { queueCounts[$0.node, default: 0] < queueCounts[$1.node, default: 0] } ?? home
+            return candidates.min { queueCounts[$0.node, default: 0] < queueCounts[$1.node, default: 0] } ?? thisNode
         }
     }
 }

@@ -26,6 +26,7 @@ extension Channel {
     /// the delivery. The frames are copied straight from the stored record, because this runs for every message.
     @inline(__always)
     func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
+        // Read the unowned reference only once, because each read costs a retain and a release.
         let node: Node = node
         lastDeliveryTag &+= 1
         let isRedelivered = entry.isRedelivered
@@ -35,8 +36,8 @@ extension Channel {
         // Reserve buffer space once for the method frame, the header frame and, if the body fits into one frame, the
         // body frame.
         let tagBytes = consumer.encodedTag.count
-        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
-        let methodBytes = tagBytes &+ keyBytes &+ Self.deliverFixedBytes
+        let exchangeAndKeyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        let methodBytes = tagBytes &+ exchangeAndKeyBytes &+ Self.deliverFixedBytes
         let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - Self.framingBytes && !shape.isChunked
         let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes &+ Self.framingBytes : 0
         let methodAndHeaderBytes = methodBytes &+ shape.headerBytes &+ 2 * Self.framingBytes
@@ -47,7 +48,7 @@ extension Channel {
         consumer.encodedTag.withUnsafeBytes { frames.write(from: $0.baseAddress.unsafelyUnwrapped, count: tagBytes) }
         frames.write(lastDeliveryTag, .big)
         frames.write(isRedelivered ? 1 as UInt8 : 0)
-        frames.write(from: bytes + shape.keyOffset, count: keyBytes)
+        frames.write(from: bytes + shape.keyOffset, count: exchangeAndKeyBytes)
         frames.write(FrameEnd.octet)
         beginFrame(&frames, .header, shape.headerBytes)
         frames.write(from: bytes + shape.headerOffset, count: shape.headerBytes)
@@ -109,11 +110,12 @@ extension Channel {
         // For a mirrored queue, mark the delivery with this node's current term as leader. After a change of leader the
         // mark no longer matches, which shows that the delivery is stale.
         heldEntry.flags |= queue.termFlag
+        let nowSeconds = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)
         unacked.append(
             UnackedDelivery(
                 tag: lastDeliveryTag, entry: heldEntry, queue: Unmanaged.passUnretained(queue),
                 consumer: consumer.map { Unmanaged.passUnretained($0) },
-                deliveredAt: UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)))
+                deliveredAt: nowSeconds))
     }
 
     /// Adds an unacknowledged delivery to the counts of its queue, its consumer and this channel.
@@ -131,7 +133,8 @@ extension Channel {
             node.statistics.messages.deliver &+= 1
             counters.deliver &+= 1
             consumer.unacked &+= 1
-            // A relayed delivery counts against the channel-wide prefetch on the queue's home node, not here.
+            // A relayed delivery counts against the channel-wide prefetch on the queue's home node, not here. The test
+            // uses `relay`, as settling does, because `isRelayed` also becomes true if a held delivery is `disowned`.
             if entry.relay == nil { channelUnacked &+= 1 }
         }
     }
@@ -142,12 +145,12 @@ extension Channel {
         lastDeliveryTag &+= 1
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
-        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        let exchangeAndKeyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicGetOK.id.rawValue)
             writer.write(lastDeliveryTag)
             writer.write(entry.isRedelivered ? 1 as UInt8 : 0)
-            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: exchangeAndKeyBytes))
             writer.write(UInt32(clamping: queue.readyCount))
         }
         sendContent(entry.record, bytes, shape)
@@ -175,12 +178,12 @@ extension Channel {
         if isMuted { return }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
-        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        let exchangeAndKeyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicReturn.id.rawValue)
             writer.write(ReplyCode.noRoute.rawValue)
             writer.writeShortString(ReplyCode.noRoute.name)
-            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: exchangeAndKeyBytes))
         }
         sendContent(record, bytes, shape)
     }
@@ -200,6 +203,7 @@ extension Channel {
     private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
         node.store.memory.retain(record)
         sending = BodyCursor(record: record, shape: shape)
+        // The connection's later flushes continue the bodies in this list. A body that ends at once is taken out again.
         connection.sendingBodies.append(self)
         continueBody()
         if sending == nil { connection.sendingBodies.removeAll { $0 === self } }
@@ -215,7 +219,8 @@ extension Channel {
 
     /// Writes frames of the body in `sending` while the outbound buffer has room. A very large body is stored in
     /// chunks, and the writing also stops at a chunk that must first be read from the disk.
-    /// - Returns: Whether the channel can resume, because the whole body is written and there is still room.
+    /// - Returns: Whether the channel can resume: the whole body is written and there is still room, or there is no
+    ///   longer a body to send.
     @discardableResult
     func continueBody() -> Bool {
         guard var progress = sending else { return true }
@@ -226,7 +231,7 @@ extension Channel {
             let source: UnsafeRawPointer
             if progress.shape.isChunked {
                 let offset = progress.sent % Limits.chunkBytes
-                guard let chunk = currentChunk(of: progress) else {
+                guard let chunk = fetchCurrentChunk(of: progress) else {
                     progress.isFetching = true
                     break
                 }
@@ -242,18 +247,18 @@ extension Channel {
         }
         // A disk read above may have failed synchronously, which ends the channel and clears `sending`.
         guard sending != nil else { return true }
-        let isDone = progress.sent == progress.shape.bodyBytes && connection.hasRoom
-        if isDone {
+        let canResume = progress.sent == progress.shape.bodyBytes && connection.hasRoom
+        if canResume {
             sending = nil
             node.store.release(progress.record)
         } else {
             sending = progress
         }
-        return isDone
+        return canResume
     }
 
     /// The chunk that holds the next bytes to send, or nil while it is being read from the disk.
-    private func currentChunk(of progress: BodyCursor) -> RecordPosition? {
+    private func fetchCurrentChunk(of progress: BodyCursor) -> RecordPosition? {
         let offset = progress.sent % Limits.chunkBytes
         let index = progress.sent / Limits.chunkBytes
         // If memory is short, free the previous chunk now that it has been sent.

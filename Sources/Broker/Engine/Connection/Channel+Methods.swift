@@ -205,7 +205,7 @@ extension Channel {
     }
 
     private func receive(_ consume: BasicConsume) throws(ProtocolException) {
-        try freeConsumerTag(of: consume)
+        try ensureTagIsFree(for: consume)
         let queue = try resolveQueueName(consume.queue)
         var consume = consume
         if consume.consumerTag.isEmpty { consume.consumerTag = node.uniqueName(prefix: "amq.ctag-") }
@@ -218,7 +218,7 @@ extension Channel {
     /// Makes sure that the requested consumer tag is free. A consumer that still has the tag is cancelled if its queue
     /// has been deleted.
     /// - Throws: If the tag belongs to a consumer of an existing queue.
-    private func freeConsumerTag(of consume: BasicConsume) throws(ProtocolException) {
+    private func ensureTagIsFree(for consume: BasicConsume) throws(ProtocolException) {
         if !consume.consumerTag.isEmpty, let oldConsumer = consumer(consume.consumerTag) {
             guard oldConsumer.queue.isDeleted else {
                 throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
@@ -239,7 +239,8 @@ extension Channel {
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return
             }
-            if isAfterPublish, consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
+            let mayGetMessage = isAfterPublish && consumer.isInRotation && consumer.queue.classic?.isScheduled == true
+            if mayGetMessage {
                 // The message just published on this channel may be waiting for delivery to this consumer, so let the
                 // queue deliver it before cancelling.
                 return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)

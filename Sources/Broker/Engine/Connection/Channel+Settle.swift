@@ -46,6 +46,7 @@ extension Channel {
                 if recovering == .answered { sendLateReply(.recoverOK) }
                 return
             }
+            // A recover is never part of a transaction.
             let waitsForCommit = transaction != nil && recovering == .none
             if waitsForCommit {
                 if let delivery = unacked.suspend(tag) { transaction?.settlements.append((delivery, settlement)) }
@@ -55,7 +56,7 @@ extension Channel {
         }
         waiting = .settling(upTo: limit, settlement, recovering)
         // Remember the decision, so that the remaining deliveries are still settled if the channel ends before the work
-        // continues.
+        // continues. In a transaction or a recover, the channel's end must requeue them instead.
         if transaction == nil, recovering == .none { unacked.decided = (limit, settlement) }
         node.scheduleTask(.settle(reference))
     }
@@ -63,6 +64,7 @@ extension Channel {
     /// Continues the work that `settleAll` could not finish in an earlier tick.
     func continueSettling() {
         guard case .settling(let limit, let settlement, let recovering)? = waiting else { return }
+        // Forget the remembered decision. `settleAll` records it again if it still cannot finish.
         unacked.decided = nil
         settleAll(upTo: limit, settlement, recovering: recovering)
         if waiting == nil { handleHeldFrames() }

@@ -173,8 +173,9 @@ final class Channel {
 
     private func mayHandle(_ frame: ParsedFrame) -> Bool {
         guard !isSuspended else { return false }
-        // While replies to binds are pending, only further binds may be handled.
-        guard !unansweredBinds.isEmpty, phase == .open else { return true }
+        // While an open channel still owes replies to binds, only further binds may be handled.
+        let owesBindReplies = !unansweredBinds.isEmpty && phase == .open
+        guard owesBindReplies else { return true }
         guard frame.type == .method, let id = MethodID(payload: frame.payload) else { return false }
         return id == QueueBind.id || id == ExchangeBind.id
     }
@@ -234,8 +235,11 @@ final class Channel {
         while hasUnhandledFrames, !isSuspended, phase != .ended {
             let rest = UnsafeRawBufferPointer(rebasing: heldFrames.bytes[handledBytes...])
             do throws(ProtocolException) {
+                let noSizeLimit: UInt32 = 0
                 // Parsing cannot fail, because the frames were complete and valid when they were held back.
-                guard let frame = try? FrameParser.next(rest, maxFrameSize: 0), mayHandle(frame) else { break }
+                guard let frame = try? FrameParser.next(rest, maxFrameSize: noSizeLimit), mayHandle(frame) else {
+                    break
+                }
                 guard let usedBytes = try handle(frame, rest) else { break }
                 handledBytes += usedBytes
                 connection.heldBackBytes -= usedBytes
@@ -307,6 +311,7 @@ final class Channel {
     /// permission for the request, this closes the channel instead.
     func ask(_ request: NodeRequest, for method: Method, noWait: Bool) {
         do throws(ProtocolException) {
+            // A request over a relay has been checked by the node that the client is connected to.
             if !connection.isRelay { try connection.rights.check(request) }
         } catch {
             return fail(error)
@@ -372,6 +377,7 @@ final class Channel {
     /// Called when a long body has been sent or abandoned. Sends everything that had to wait behind it, and then
     /// resumes the channel's incoming frames and its consumers.
     func bodySent() {
+        // A channel that has failed meanwhile sends nothing but its `channel.close`.
         if let close = heldClose {
             heldClose = nil
             return sendClose(close)
@@ -403,6 +409,7 @@ final class Channel {
         let deliveries = lastDeliveries
         lastDeliveries = []
         for delivery in deliveries {
+            // The queue may have been deleted, so this reference must keep it alive during the delivery.
             withExtendedLifetime(delivery.queue) { deliverLast(delivery.entry, to: delivery.consumer) }
         }
     }
@@ -411,6 +418,7 @@ final class Channel {
     private func handleHeldAnswers() {
         while sending == nil, let answer = heldAnswers.popFirst() {
             if case .got(let entry, let queue) = answer {
+                // Undo the count that `answered` added when it held the answer back.
                 queue.pendingGets -= 1
                 if repeatGetIfLeaderMoved(entry, of: queue) { continue }
             }
@@ -421,7 +429,8 @@ final class Channel {
     /// Repeats a `basic.get` whose answer was held back, if another node has meanwhile taken over the mirrored queue
     /// and so owns the message. Returns whether the request was repeated.
     private func repeatGetIfLeaderMoved(_ entry: QueueEntry, of queue: Queue) -> Bool {
-        let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && !entry.isRelayed
+        let wasTakenOnThisNode = !entry.isRelayed
+        let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && wasTakenOnThisNode
         guard hasLeaderMoved, case .request(.basicGet(let get), _)? = waiting else { return false }
         queue.putBack(entry)
         node.submit(
@@ -448,6 +457,7 @@ final class Channel {
         }
         consumers.remove(consumer)
         if consumersByTag[consumer.tag] === consumer { consumersByTag[consumer.tag] = nil }
+        // Its deliveries do not retain the consumer, so keep it until they are settled.
         if consumer.unacked > 0 { cancelledConsumers.append(consumer) }
         node.cancel([consumer])
     }
@@ -559,6 +569,7 @@ final class Channel {
     func cancelConsumersAndRequeue(exceptPending: Bool = false) {
         let activeConsumers = consumers.all
         node.cancel(activeConsumers)
+        // The deliveries do not retain their consumers, so those must be kept alive until the requeueing is done.
         node.requeue(&unacked, keeping: activeConsumers + cancelledConsumers.all, exceptPending: exceptPending)
         consumers.removeAll()
         consumersByTag.removeAll()

@@ -66,7 +66,7 @@ extension Connection {
             throw ProtocolException(
                 .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
         }
-        // Set in advance, so that the `connection.close` names this method if the check throws.
+        // `failingMethod` is the method that the `connection.close` names. Set it in advance, in case the check throws.
         failingMethod = ConnectionOpen.id
         try checkOpening(host)
         failingMethod = nil
@@ -87,6 +87,7 @@ extension Connection {
         case .connectionCloseOK: close()
         case .connectionClose:
             send(ConnectionCloseOK(), on: 0)
+            // Once this count is used up, the socket is no longer kept open for the client; see `awaitsHangUp`.
             repeatedClosesToAnswer -= 1
         default: break
         }
@@ -141,8 +142,8 @@ extension Connection {
 
     /// Refuses a login. `checkTime` sends the error after a delay that grows with each failure.
     func refuse(_ name: String, mechanism: String) {
-        let delayMilliseconds = node.failedLogins.recordFailure(
-            of: name, from: address, at: node.now.nanoseconds / 1_000_000)
+        let nowMilliseconds = node.now.nanoseconds / 1_000_000
+        let delayMilliseconds = node.failedLogins.recordFailure(of: name, from: address, at: nowMilliseconds)
         let exception = ProtocolException(
             .accessRefused,
             "Login was refused using authentication mechanism \(mechanism). For details see the broker logfile.")
@@ -161,6 +162,7 @@ extension Connection {
         phase = .awaitingOpen
     }
 
+    /// Throws if a limit is outside the allowed range. A limit of 0 means "no limit", and so counts as too high.
     private func checkLimits(of tuneOK: ConnectionTuneOK) throws(ProtocolException) {
         if tuneOK.frameMax != 0, tuneOK.frameMax < Limits.frameMin {
             throw ProtocolException(
@@ -187,6 +189,7 @@ extension Connection {
     /// Ends the connection, and tells the client why if the handshake has got far enough for that. `method` is the
     /// method that caused the error, if any.
     func fail(_ exception: ProtocolException, method: MethodID? = nil) {
+        // After an error, the socket is not kept open to answer repeats of the client's `connection.close`.
         repeatedClosesToAnswer = 0
         // A refused login has been logged already.
         let isRefusedLogin = refusal != nil

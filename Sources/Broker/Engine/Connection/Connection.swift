@@ -148,7 +148,7 @@ package final class Connection {
         } catch {
             fail(error, method: failingMethod)
         }
-        // Discard any bytes that follow the close.
+        // Discard any bytes that follow the close, unless a repeated `connection.close` would still be answered.
         if phase == .closed, !awaitsHangUp { usedBytes = bytes.count }
         node.noteDirty(self)
         return usedBytes
@@ -172,6 +172,7 @@ package final class Connection {
         } catch {
             throw frameException(error, bytes)
         }
+        // `receiveBeforeOpen` also takes the frames of a closing or closed connection.
         if phase != .open { return try receiveBeforeOpen(frame) }
         if let channel = cachedChannel, channel.number == frame.channel {
             return try channel.receive(frame, rest: bytes)
@@ -205,7 +206,9 @@ package final class Connection {
         // If one of the checks below throws, `connection.close` names `failingMethod` as the cause.
         failingMethod = method.id
         guard case .channelOpen = method else { throw ProtocolException(.channelError, "expected 'channel.open'") }
-        guard channelMax == 0 || channels.count < Int(channelMax) else {
+        let isUnlimited = channelMax == 0
+        guard isUnlimited || channels.count < Int(channelMax) else {
+            // As in RabbitMQ, this one error names no method.
             failingMethod = nil
             throw ProtocolException(
                 .notAllowed,
@@ -280,6 +283,7 @@ package final class Connection {
         // Remove cancelled consumers, or a client that keeps starting and cancelling consumers without reading would
         // grow the list forever.
         stalledConsumers.removeAll { $0.isCancelled }
+        // Let the list double before the next sweep, so that a long list is not swept for every new consumer.
         stalledLimit = max(Limits.stalledConsumers, 2 * stalledConsumers.count)
     }
 
@@ -329,7 +333,7 @@ package final class Connection {
     /// that they hold back. Long bodies on their way to the client are cut off.
     func closeWhenIdle() {
         isCloseAsked = true
-        // A repeated `connection.close` does not extend the deadline.
+        // Closing has the same time limit as the handshake. A repeated `connection.close` does not extend it.
         closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         for channel in sortedChannels { channel.finishBeforeClose() }
         finishCloseIfIdle()
@@ -345,9 +349,11 @@ package final class Connection {
         // order-free: this only checks whether any channel has work left.
         let hasWorkLeft = channels.values.contains { isPastDeadline ? $0.holdsFrames : $0.isBusy }
         guard !hasWorkLeft else { return }
+        // `close` would end the channels too, but only after the reply has been written.
         closeChannels()
         send(ConnectionCloseOK(), on: 0)
         close()
+        // Some clients send `connection.close` more than once, and expect a reply to each.
         repeatedClosesToAnswer = Limits.repeatedCloses
     }
 
@@ -465,7 +471,7 @@ extension Connection {
     }
 
     /// Counts consecutive publishes on one channel, for `takePublishesInRow`. Any other method, or a change of channel,
-    /// sets the count to nil.
+    /// sets the count to nil, and it stays nil until `takePublishesInRow` restarts it.
     @inline(__always)
     func noteMethod(isPublish: Bool, on channel: UInt16) {
         if isPublish, channel == lastChannel {

@@ -82,6 +82,7 @@ struct Unacked: ~Copyable {
     @inline(__always)
     mutating func append(_ delivery: UnackedDelivery) {
         let blockNumber = delivery.tag >> Self.blockShift
+        // Even if the tag's block exists, it has no slots once all its earlier deliveries have been settled.
         if blocks.isEmpty || blocks[blocks.count - 1].number != blockNumber || blocks[blocks.count - 1].slots == nil {
             addBlock(blockNumber)
         }
@@ -128,7 +129,8 @@ struct Unacked: ~Copyable {
         after tag: UInt64, limit: Int, _ change: (UnackedDelivery, Queue) -> QueueEntry?
     ) -> UInt64? {
         var budget = limit
-        var block = max(first, lowerBound((tag + 1) >> Self.blockShift))
+        let blockNumberOfNextTag = (tag + 1) >> Self.blockShift
+        var block = max(first, lowerBound(blockNumberOfNextTag))
         while block < blocks.count {
             // When the budget is used up, return the last tag before this block.
             guard budget > 0 else { return (blocks[block].number << Self.blockShift) - 1 }
@@ -184,7 +186,8 @@ struct Unacked: ~Copyable {
     /// them.
     mutating func firstHeld(upTo limit: UInt64) -> UInt64? {
         guard count > 0, limit > heldAfter else { return nil }
-        var block = max(first, lowerBound((heldAfter + 1) >> Self.blockShift))
+        let blockNumberOfNextTag = (heldAfter + 1) >> Self.blockShift
+        var block = max(first, lowerBound(blockNumberOfNextTag))
         while block < blocks.count {
             if let slots = blocks[block].slots {
                 let firstTagOfBlock = blocks[block].number << Self.blockShift

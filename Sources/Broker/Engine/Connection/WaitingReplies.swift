@@ -10,9 +10,9 @@ final class WaitingReplies {
     private unowned(unsafe) let node: Node
     /// For each reply queue's id, when its current backlog began: the last time that a reply arrived in the empty
     /// queue.
-    private var behindSince: [UInt64: Instant] = [:]
+    private var backlogStarts: [UInt64: Instant] = [:]
     /// An upper bound on the replies' memory: the last exact count plus everything that has arrived since.
-    private var bytesAtMost = 0
+    private var estimatedBytes = 0
     /// Whether a task that runs `dropExcessReplies` is scheduled.
     private var isDropping = false
 
@@ -23,7 +23,7 @@ final class WaitingReplies {
     /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
         // order-free: the result is sorted below.
-        let backlogs = behindSince.filter { queueID, _ in
+        let backlogs = backlogStarts.filter { queueID, _ in
             guard let queue = node.queue(id: queueID) else { return false }
             return queue.readyCount > 0
         }
@@ -39,16 +39,16 @@ final class WaitingReplies {
         // body.
         let shape = node.store.shape(of: record)
         let bytes = shape.bodyOffset + shape.bodyBytes + MemoryLayout<QueueEntry>.stride
-        if queue.readyCount == 0 { behindSince[queue.id] = node.now }
+        if queue.readyCount == 0 { backlogStarts[queue.id] = node.now }
         node.store.memory.retain(record)
         queue.enqueue(record, bodyBytes: UInt32(clamping: bytes), flags: 0, expiry: QueueEntry.never)
-        bytesAtMost += bytes
-        guard bytesAtMost > maxBytes, !isDropping else { return }
+        estimatedBytes += bytes
+        guard estimatedBytes > maxBytes, !isDropping else { return }
         isDropping = true
         node.scheduleTask(.control { [self] _ in dropExcessReplies() })
     }
 
-    func forget(_ queue: Queue) { behindSince[queue.id] = nil }
+    func forget(_ queue: Queue) { backlogStarts[queue.id] = nil }
 
     /// Drops a limited number of replies, and returns whether enough have been dropped. The target is an eighth below
     /// the limit, so that the replies need not be counted again soon.
@@ -57,18 +57,18 @@ final class WaitingReplies {
         var budget = Limits.sliceEntries
         // Deliver before dropping, so that a client that is reading gets its reply, however large it is.
         for replyQueue in replyQueues where budget > 0 { replyQueue.deliverWaiting(budget: &budget) }
-        bytesAtMost = replyQueues.reduce(0) { $0 + $1.readyBytes }
+        estimatedBytes = replyQueues.reduce(0) { $0 + $1.readyBytes }
         let targetBytes = maxBytes - maxBytes / 8
         budget = Limits.sliceEntries
         for replyQueue in replyQueues {
-            while bytesAtMost > targetBytes, budget > 0, let entry = replyQueue.removeFirst() {
-                bytesAtMost -= Int(entry.bodyBytes)
+            while estimatedBytes > targetBytes, budget > 0, let entry = replyQueue.removeFirst() {
+                estimatedBytes -= Int(entry.bodyBytes)
                 budget -= 1
                 node.statistics.messages.dropUnroutable &+= 1
                 node.drop(entry, of: replyQueue.queue)
             }
         }
-        isDropping = bytesAtMost > targetBytes
+        isDropping = estimatedBytes > targetBytes
         return !isDropping
     }
 }

@@ -82,6 +82,7 @@ public final class EmbeddedConnection: Sendable {
         // Capture `self`, so that the sequence retains the connection until the sequence ends.
         continuation.onTermination = { [self] _ in withExtendedLifetime(self) {} }
         try await call(naming: queue) { [wire, loop] _, completed in
+            // To the broker, a prefetch of 0 would mean no limit.
             wire.consume(queue, prefetch: max(prefetch, 1), loop: loop, continuation, completed)
         }
         return stream

@@ -7,6 +7,9 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     typealias Completion = @Sendable (Result<Void, BrokerError>) -> Void
 
     private static let channel: UInt16 = 1
+    private static let transientMode: UInt8 = 1
+    private static let persistentMode: UInt8 = 2
+    private static let noFrameLimit: UInt32 = 0
     /// Not weak: weak references to the node would slow down all its reference counting.
     private var node: Node?
     private var connection: Connection?
@@ -76,16 +79,17 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         lastPublish += 1
         publishes[lastPublish] = completed
         let frameMax = connection.frameMax
+        let deliveryMode = persistent ? Self.persistentMode : Self.transientMode
         let header = ContentHeader(
             classID: BasicPublish.id.classID, bodySize: UInt64(body.count),
-            properties: BasicProperties(deliveryMode: persistent ? 2 : 1, messageID: "\(lastPublish)"))
+            properties: BasicProperties(deliveryMode: deliveryMode, messageID: "\(lastPublish)"))
         write { writer in
             writer.writeMethodFrame(
                 BasicPublish(exchange: exchange, routingKey: routingKey, mandatory: true), channel: Self.channel)
-            var payload = WireWriter()
-            header.encode(into: &payload)
+            var encodedHeader = WireWriter()
+            header.encode(into: &encodedHeader)
             body.withUnsafeBytes { bytes in
-                writer.writeContent(header: payload.bytes, body: bytes, channel: Self.channel, frameMax: frameMax)
+                writer.writeContent(header: encodedHeader.bytes, body: bytes, channel: Self.channel, frameMax: frameMax)
             }
         }
     }
@@ -130,13 +134,13 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             var received: [UInt8] = []
             connection.withOutbound {
                 received = Array($0)
-                return true
+                return true  // All the bytes were taken.
             }
             if received.isEmpty { break }
             receiveFrames(received)
         }
         if connection.isFinished { failAll(.stopped) }
-        // Writing no new frames offers the node the bytes that it did not take earlier.
+        // Offer the node the bytes that it did not take earlier. An empty `write` does that.
         if connection.wantsReading, !pendingBytes.isEmpty { write { _ in } }
     }
 
@@ -144,7 +148,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         received.withUnsafeBytes { bytes in
             var rest = bytes
             // Parse errors can be ignored, because the node writes only complete and valid frames.
-            while let frame = try? FrameParser.next(rest, maxFrameSize: 0) {
+            while let frame = try? FrameParser.next(rest, maxFrameSize: Self.noFrameLimit) {
                 receive(frame)
                 rest = UnsafeRawBufferPointer(rebasing: rest[frame.byteCount...])
             }
@@ -162,10 +166,10 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             if let content, content.deliver == nil, let number = header.properties.messageID.flatMap(UInt64.init) {
                 returnedPublishes.insert(number)
             }
-            finishContent()
+            finishContentIfComplete()
         case .body:
             content?.body.append(contentsOf: frame.payload)
-            finishContent()
+            finishContentIfComplete()
         case .heartbeat:
             break
         }
@@ -204,6 +208,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         case .basicCancel(let cancel):
             consumers.removeValue(forKey: cancel.consumerTag)?.continuation.finish()
         case .channelOpenOK:
+            // No call waits for this reply: the handshake ends with `confirm.select-ok`.
             break
         default:
             completeCall()
@@ -237,6 +242,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     /// regardless of `result`.
     private func completePublishes(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
         let firstNumber = multiple ? firstUnconfirmed : tag
+        // `max` keeps the range valid if an earlier confirm has already covered `tag`.
         let lastNumber = max(tag, firstNumber)
         for number in firstNumber...lastNumber {
             let isReturned = returnedPublishes.remove(number) != nil
@@ -247,7 +253,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     }
 
     /// If the whole body has arrived, passes a delivery to its consumer. The body of a returned message is discarded.
-    private func finishContent() {
+    private func finishContentIfComplete() {
         guard let message = content, message.body.count >= message.bodySize else { return }
         content = nil
         guard let deliver = message.deliver, let consumer = consumers[deliver.consumerTag] else { return }

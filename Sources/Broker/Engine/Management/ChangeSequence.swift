@@ -24,8 +24,8 @@ final class ChangeSequence {
     private var remindAt = Instant(nanoseconds: 0)
     private var result = NodeAnswer.done
 
-    /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. During an import, no
-    /// node enforces its queues' limits; see `Node.areLimitsFinal`.
+    /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. An import is
+    /// announced to all nodes, which do not enforce their queues' limits until it ends; see `Node.areLimitsFinal`.
     static func run(
         _ stages: [[Step]], isImport: Bool = false, by user: String? = nil, in node: Node,
         completed: @escaping (NodeAnswer) -> Void
@@ -49,7 +49,7 @@ final class ChangeSequence {
         guard !node.isShuttingDown else { return }
         guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
         var pendingAnswerCount = slice.count
-        func answered(_ answer: NodeAnswer) {
+        func recordAnswer(_ answer: NodeAnswer) {
             // Keep the first failure, and skip the remaining steps.
             if case (.done, .failed) = (result, answer) {
                 result = answer
@@ -57,6 +57,7 @@ final class ChangeSequence {
             }
             pendingAnswerCount -= 1
             guard pendingAnswerCount == 0 else { return }
+            // That was the slice's last answer. Proceed in a task, which returns true because one run finishes it.
             node.scheduleTask(
                 .control { [self] node in
                     proceed(in: node)
@@ -65,7 +66,7 @@ final class ChangeSequence {
             node.wakeUnlessTicking()
         }
         for step in slice {
-            begin(step, in: node, completed: answered)
+            begin(step, in: node, completed: recordAnswer)
         }
     }
 

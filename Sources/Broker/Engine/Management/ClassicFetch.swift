@@ -50,7 +50,8 @@ final class ClassicFetch {
         if isComplete { return completed(.success(messages)) }
         node.scheduleTask(
             .control { [self] node in
-                guard fetchSome(in: node) else { return false }
+                let isFinished = fetchSome(in: node)
+                guard isFinished else { return false }
                 completed(.success(messages))
                 return true
             })
@@ -65,9 +66,9 @@ final class ClassicFetch {
         while !mustStop, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = classic.popFirst() else {
                 // The queue gave no message although it may have some: the next one is still being read from the
-                // journal, or expired messages used up this tick's budget. Then try again in the next tick. Give up if
-                // the queue holds its messages back while a new mirror synchronises, because that mirror may be waiting
-                // for the messages that this fetch has taken.
+                // journal, or expired messages used up this tick's budget. Then try again in the next tick.
+                // But do not wait for a queue that is held back while a new mirror synchronises. That mirror may itself
+                // be waiting for the messages that this fetch has taken.
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }

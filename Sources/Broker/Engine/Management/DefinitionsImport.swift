@@ -11,8 +11,8 @@ struct DefinitionsImport {
     /// The exchanges and queues that a vhost has, or will have.
     private struct Contents {
         var exchanges = NameTable<ExchangeKind>()
-        /// The queues by name. The value says whether the queue is exclusive.
-        var queues = NameTable<Bool>()
+        /// Has an entry for every queue, by its name.
+        var isExclusiveByQueue = NameTable<Bool>()
         /// The queues from before the import, which may have messages.
         var existingQueues: [QueueInfo] = []
         /// The vhost's queue limit and default queue type, as they apply while the import declares its queues.
@@ -54,7 +54,7 @@ struct DefinitionsImport {
         self.target = target
         recordExistingObjects(settings: settings, queues: queues, exchanges: exchanges)
         do throws(EndpointError) {
-            try addSettings(of: definitions, to: settings)
+            try addSettings(of: definitions, existing: settings)
             for policy in definitions.policies ?? [] { try add(policy) }
             for exchange in definitions.exchanges ?? [] { try add(exchange: exchange) }
             for queue in definitions.queues ?? [] { try add(queue: queue) }
@@ -75,13 +75,14 @@ struct DefinitionsImport {
                 exchange.type.flatMap(ExchangeKind.init)
         }
         for queue in queues {
-            vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true
+            vhosts[queue.vhost]?.isExclusiveByQueue[queue.name] = queue.exclusive == true
             vhosts[queue.vhost]?.existingQueues.append(queue)
         }
         let currentSettings = settings.list([.vhost, .vhostLimit], vhost: target)
         for vhost in currentSettings.vhosts {
             vhosts[vhost.name]?.isQuorumByDefault = vhost.defaultQueueType == QuorumSettings.type
         }
+        // A negative value means that there is no limit.
         for limit in currentSettings.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
             vhosts[limit.owner]?.queueLimit = limit.value
         }
@@ -118,35 +119,38 @@ struct DefinitionsImport {
     // MARK: Settings
 
     /// Validates the users, vhosts, permissions and parameters, and plans their changes. An import into a single vhost
-    /// takes only the parameters. `copy` holds the broker's current settings.
-    private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
-        var settings = target == nil ? Self.settings(of: definitions) : []
+    /// takes only the parameters.
+    private mutating func addSettings(of definitions: BrokerDefinitions, existing: SettingsCopy) throws(EndpointError) {
+        let importsWholeBroker = target == nil
+        var settings = importsWholeBroker ? Self.settings(of: definitions) : []
         // Skip the users that the broker was started with, because they are never stored. A stored copy would be hidden
         // from all lists, yet would remain an administrator.
-        settings.removeAll { copy.isOfConfiguredUser($0.id) }
+        settings.removeAll { existing.isOfConfiguredUser($0.id) }
         recordBuiltInExchanges(ofNewVhostsIn: settings)
         for parameter in definitions.parameters ?? [] {
             settings += try parameter.settings(in: try vhost(parameter.vhost, of: "parameter '\(parameter.name)'"))
         }
-        for setting in try EmbeddedEndpoint.checked(settings, copy) {
-            try add(checked: setting, to: copy)
+        for setting in try EmbeddedEndpoint.checked(settings, existing) {
+            try add(checked: setting, existing: existing)
         }
     }
 
     /// Adds the change for a valid setting to the stage in which it must be applied.
-    private mutating func add(checked setting: Setting, to copy: SettingsCopy) throws(EndpointError) {
+    private mutating func add(checked setting: Setting, existing: SettingsCopy) throws(EndpointError) {
         switch setting {
         case .vhost(let vhost):
             // Create a new vhost without its metadata first. The metadata includes the default queue type, which must
             // not apply to the imported queues.
-            if !copy.has(vhost: vhost.name) {
+            if !existing.has(vhost: vhost.name) {
                 firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
             }
             // Skip a vhost that has only a name. RabbitMQ 3.10 exports all vhosts like that, and importing one must not
             // remove its description.
-            if !vhost.isPlain { lastChanges.append(.setSetting(setting)) }
+            let hasOnlyName = vhost.isPlain
+            if !hasOnlyName { lastChanges.append(.setSetting(setting)) }
+        // Set a limit last, because the definitions may have more queues than their own limit allows.
         case .vhostLimit: lastChanges.append(.setSetting(setting))
-        case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
+        case .operatorPolicy(let info): plan(.setSetting(setting), ofPolicy: try Policy(info), in: info.vhost)
         default: firstChanges.append(.setSetting(setting))
         }
     }
@@ -199,10 +203,10 @@ struct DefinitionsImport {
             vhost: try vhost(policy.vhost, of: "policy '\(policy.name)'"), name: policy.name, pattern: policy.pattern,
             appliesTo: policy.appliesTo ?? "all", priority: policy.priority ?? 0, definition: policy.definition)
         let checkedPolicy = try Policy(checking: info)
-        add(.setPolicy(virtualHost: info.vhost, checkedPolicy), of: checkedPolicy, in: info.vhost)
+        plan(.setPolicy(virtualHost: info.vhost, checkedPolicy), ofPolicy: checkedPolicy, in: info.vhost)
     }
 
-    private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
+    private mutating func plan(_ change: TopologyChange, ofPolicy policy: Policy, in vhost: String) {
         let phase = phase(of: policy, in: vhost)
         policies.append((change, policy, phase))
     }
@@ -217,9 +221,6 @@ struct DefinitionsImport {
             let isMatch: Bool? = try? pattern?.matches(queue.name, budget: &budget)
             return isMatch ?? true
         }
-        func hasPolicyOfSameName(_ queue: QueueInfo) -> Bool {
-            queue.policy.exact == policy.name.exact || queue.operatorPolicy.exact == policy.name.exact
-        }
         if matchesExistingQueue {
             let onlyAffectsPlacement = policy.definition.pairs.allSatisfy {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
@@ -227,7 +228,11 @@ struct DefinitionsImport {
             // Other settings, such as limits, may dead-letter messages, so they must wait until the bindings exist.
             return onlyAffectsPlacement ? .early : .late
         }
-        // The policy replaces one of the same name, but no longer matches that policy's queues.
+        func hasPolicyOfSameName(_ queue: QueueInfo) -> Bool {
+            queue.policy.exact == policy.name.exact || queue.operatorPolicy.exact == policy.name.exact
+        }
+        // The policy replaces one of the same name, but no longer matches that policy's queues. The policies that
+        // those queues get instead must be in place first.
         if existingQueues.contains(where: hasPolicyOfSameName) { return .last }
         // An alternate exchange needs its bindings before it receives messages.
         if policy.definition[ExchangeArguments.alternate] != nil { return .late }
@@ -260,7 +265,7 @@ struct DefinitionsImport {
     private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
         let name = queue.name
         let vhost = try vhost(queue.vhost, of: "queue '\(queue.name)'")
-        guard !Self.isServerNamed(name), vhosts[vhost]?.queues[name] == nil else { return }
+        guard !Self.isServerNamed(name), vhosts[vhost]?.isExclusiveByQueue[name] == nil else { return }
         let item = EmbeddedEndpoint.title(queue: name, vhost)
         guard (1...Limits.shortStringBytes).contains(name.utf8.count) else {
             throw .refused(item, reason: "a name has 1 to 255 bytes")
@@ -271,7 +276,7 @@ struct DefinitionsImport {
         if vhosts[vhost]?.isQuorumByDefault == true, definition.takesDefaultType { definition.makeQuorum() }
         do throws(ProtocolException) {
             try QueueArguments.check(definition, queue: name, virtualHost: vhost)
-            let queueCount = vhosts[vhost]?.queues.count ?? 0
+            let queueCount = vhosts[vhost]?.isExclusiveByQueue.count ?? 0
             if let limit = vhosts[vhost]?.queueLimit, queueCount >= limit {
                 throw .queueLimit(limit, name, vhost)
             }
@@ -279,7 +284,7 @@ struct DefinitionsImport {
             throw .refused(item, reason: error.explanation)
         }
         // Record the queue, as not exclusive, for the bindings and the queue limit.
-        vhosts[vhost]?.queues[name] = false
+        vhosts[vhost]?.isExclusiveByQueue[name] = false
         declarations.append(.request(.declareQueue(name: name, settings: definition, passive: false), vhost: vhost))
     }
 
@@ -312,7 +317,7 @@ struct DefinitionsImport {
         case .exchange(let name):
             if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
         case .queue(let name):
-            guard let isExclusive = vhosts[vhost]?.queues[name] else {
+            guard let isExclusive = vhosts[vhost]?.isExclusiveByQueue[name] else {
                 // Skip the binding of a skipped server-named queue. RabbitMQ fails here instead, and so cannot import
                 // its own export (findings/definitions-bind-skipped-queue.sh).
                 if Self.isServerNamed(name) { return false }

@@ -19,6 +19,7 @@ extension EmbeddedEndpoint {
         }
         let answers = await Self.askInParallel(askedMembers, work)
         if !answers.isEmpty { return answers }
+        // No node has answered. If one is running nevertheless, it is taken to be still starting.
         let isAnyNodeRunning = cluster.members.contains(where: \.isReachable)
         throw isAnyNodeRunning ? startingError : .unreachable(address, reason: "no node runs")
     }
@@ -65,6 +66,7 @@ extension EmbeddedEndpoint {
     /// - Throws: `notFound` if there is no such queue; `refused` if its node is down.
     func home(of queue: String, _ vhost: String) async throws(EndpointError) -> (any NodeLoop)? {
         guard cluster != nil else { return nil }
+        // The reply `.some(nil)` means that there is no such queue. A plain nil would mean that the node has stopped.
         let answer: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
             guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else { return reply(.some(nil)) }
             let isQuorum = queue.settings.isQuorum
@@ -89,8 +91,8 @@ extension EmbeddedEndpoint {
 
     // MARK: Lists
 
-    /// Adjusts the description of a queue whose messages are on another node, which has not described it. The state
-    /// becomes "down" unless that node `isUp`, in which case the state is unknown.
+    /// Sets the state of a queue when the node that holds its messages has not described it: unknown if that node
+    /// `isUp`, and "down" otherwise.
     static func withUnknownContents(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
         var info = info
         info.state = isUp ? nil : "down"
@@ -101,6 +103,7 @@ extension EmbeddedEndpoint {
     func quorumQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
         let views: [(knowledge: QueueKnowledge, info: QueueInfo)?] = try await askAll { node, reply in
             guard let queue = node.topology.virtualHosts[id.vhost]?.queuesByName[id.name] else {
+                // This node has no such queue. A plain nil would mean that the node has stopped.
                 return reply(.some(nil))
             }
             reply((node.knowledge(of: queue), node.info(of: queue)))

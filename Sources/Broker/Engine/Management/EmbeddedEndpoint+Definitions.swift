@@ -37,9 +37,10 @@ extension EmbeddedEndpoint {
 
     /// The definitions without queues, exchanges and bindings.
     private func settingsAndPolicies(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
-        let copy = try await settingsCopy()
+        let currentSettings = try await settingsCopy()
         let policies = try await policies(vhost: vhost)
-        let settings = copy.list(Setting.Kind.allCases, vhost: vhost).filter { !copy.isOfConfiguredUser($0.id) }
+        let settings = currentSettings.list(Setting.Kind.allCases, vhost: vhost)
+            .filter { !currentSettings.isOfConfiguredUser($0.id) }
         var definitions = BrokerDefinitions()
         if vhost == nil {
             definitions.users = settings.users
@@ -71,11 +72,11 @@ extension EmbeddedEndpoint {
     /// the imported objects.
     /// - Throws: `notFound` if there is no such vhost; `refused` if a definition is invalid.
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
-        let copy = try await settingsCopy()
-        if let vhost, !copy.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
+        let currentSettings = try await settingsCopy()
+        if let vhost, !currentSettings.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
         let declared = try await queuesAndExchanges(vhost: vhost)
         let plan = try DefinitionsImport(
-            definitions, into: vhost, settings: copy, queues: declared.queues, exchanges: declared.exchanges)
+            definitions, into: vhost, settings: currentSettings, queues: declared.queues, exchanges: declared.exchanges)
         _ = try await outcome(about: "the definitions") { [stages = plan.stages] node, completed in
             ChangeSequence.run(stages, isImport: true, by: account?.user.name, in: node, completed: completed)
         }

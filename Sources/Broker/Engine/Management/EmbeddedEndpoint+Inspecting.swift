@@ -22,6 +22,7 @@ extension EmbeddedEndpoint {
     /// - Throws: `notFound` if there is no such queue or exchange; `unreachable` if the node has stopped.
     package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
         if case .all(let vhost) = scope { return try await allBindings(vhost) }
+        // A plain nil reply would mean that the node has stopped, so "no such object" is sent as `.some(nil)`.
         let answer: [BindingInfo]?? = try await ask { node, reply in reply(.some(node.bindings(scope))) }
         guard case .some(.some(let bindings)) = answer else {
             switch scope {
@@ -82,6 +83,7 @@ extension EmbeddedEndpoint {
                     return reply(.some(node.info(of: channel, withConsumers: true)))
                 }
             }
+            // This node has no such channel. A plain nil would mean that the node has stopped.
             reply(.some(nil))
         }
         guard let channel = answers.compactMap({ $0 }).first else { throw .notFound("channel '\(name)'") }
@@ -122,6 +124,7 @@ extension EmbeddedEndpoint {
                         })
                 })
         }
+        // Without an account, the caller is the program that runs the broker, which sees every vhost.
         return Self.combined(authoritativeList, listsByNode).filter { account?.sees(vhost: $0.name) ?? true }
     }
 

@@ -3,9 +3,11 @@ package import WarrenManagementModel
 
 /// The policies of the vhosts.
 extension EmbeddedEndpoint {
-    /// The policies in `vhost`, or in all vhosts if it is nil, sorted by vhost and name.
+    /// The policies in `vhost`, or in all vhosts if it is nil, sorted by vhost and name. Those that the endpoint's
+    /// user may not see are left out.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        // A reply of `.some(nil)` means that there is no such vhost. A plain nil would mean that the node has stopped.
         let answer: [PolicyInfo]?? = try await ask { node, reply in
             if let vhost, node.topology.virtualHosts[vhost] == nil { return reply(.some(nil)) }
             let hosts = node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name.exact == vhost.exact }

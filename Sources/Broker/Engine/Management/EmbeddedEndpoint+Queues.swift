@@ -44,7 +44,7 @@ extension EmbeddedEndpoint {
         describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
     ) async throws(EndpointError) -> [QueueRow<Value>] {
         let up = up ?? cluster?.members.filter(\.knowsObjects).map(\.name) ?? []
-        let (baseRows, lists, nodes) = try await askAboutObjects {
+        let (authoritativeRows, rowsOfEachNode, nodesThatAnswered) = try await askAboutObjects {
             (node, reply: @escaping @Sendable ([QueueRow<Value>]) -> Void) in
             let queues = queues(node)
             var rows: [QueueRow<Value>] = []
@@ -57,12 +57,12 @@ extension EmbeddedEndpoint {
                 },
                 finished: { reply(rows) })
         }
-        let answeringNodes = up.filter(nodes.contains)
-        guard answeringNodes == up else {
+        let stillUp = up.filter(nodesThatAnswered.contains)
+        guard stillUp == up else {
             // A node has stopped meanwhile. Ask again, so that its queues are described as down.
-            return try await rows(perSlice: perSlice, up: answeringNodes, of: queues, describe: describe)
+            return try await rows(perSlice: perSlice, up: stillUp, of: queues, describe: describe)
         }
-        return Self.bestInformedRows(for: baseRows, among: lists)
+        return Self.bestInformedRows(for: authoritativeRows, among: rowsOfEachNode)
     }
 
     /// Replaces each of `baseRows` with the row of the node that knows most about that queue.
@@ -100,6 +100,7 @@ extension Node {
         // Only a classic queue's home node knows its figures.
         func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isLocal ? number : nil) }
         func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
+            // The rate comes from the samples alone, so 0 stands in for the counter's present value.
             key(queue.samples.measured(0, counter).rate)
         }
         // The second value is `isQuorum`, so a case with `false` matches only classic queues.

@@ -13,6 +13,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         }
         let answers: [ReplicaStatus?] = try await askAll { node, reply in
             let knownQueue = node.topology.virtualHosts[vhost]?.queuesByName[queue]
+            // A plain nil would mean that the node has stopped, so a missing status is wrapped in `.some`.
             reply(.some(knownQueue.flatMap(node.replicaStatus)))
         }
         let statuses = answers.compactMap { $0 }

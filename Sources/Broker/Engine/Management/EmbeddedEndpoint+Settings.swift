@@ -12,6 +12,7 @@ extension EmbeddedEndpoint: Configuring {
         if let vhost, !copy.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
         return copy.list(kinds, vhost: vhost, name: name).filter { setting in
             let id = setting.id
+            // Without an account, the endpoint acts for the program that runs the broker, which sees everything.
             guard let account, id.kind.isOfVhost else { return true }
             // A user with the `monitoring` tag sees the limits of every vhost, but not its other settings.
             return id.kind == .vhostLimit ? account.sees(vhost: id.vhost) : account.sees(contentsOf: id.vhost)
@@ -69,7 +70,8 @@ extension EmbeddedEndpoint: Configuring {
 
     /// Throws if the setting is named after a user from the startup configuration.
     private static func checkNotConfiguredUser(_ id: Setting.ID, _ copy: SettingsCopy) throws(EndpointError) {
-        guard copy.users.user(named: id.name) != nil else { return }
+        let configuredUsers = copy.users
+        guard configuredUsers.user(named: id.name) != nil else { return }
         throw .refused(
             id.description, reason: "the broker was started with user '\(id.name)' (--user): change its options instead"
         )
@@ -78,7 +80,8 @@ extension EmbeddedEndpoint: Configuring {
     /// Applies changes in their order, in batches. Throws the first failure.
     func change(_ changes: [TopologyChange], about resource: String) async throws(EndpointError) {
         _ = try await outcome(about: resource) { node, completed in
-            ChangeSequence.run([changes.map { .change($0) }], by: account?.user.name, in: node, completed: completed)
+            let onlyStage: [ChangeSequence.Step] = changes.map { .change($0) }
+            ChangeSequence.run([onlyStage], by: account?.user.name, in: node, completed: completed)
         }
     }
 }

@@ -80,6 +80,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     func queue(
         vhost: String, name: String, on loop: any NodeLoop
     ) async throws(EndpointError) -> QueueInfo {
+        // A plain nil would tell `ask` that the node has stopped, so a missing queue is reported as `.some(nil)`.
         let answer: QueueInfo?? = try await ask(loop) { node, reply in
             guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[name] else { return reply(.some(nil)) }
             reply(.some(node.info(of: queue)))
@@ -167,8 +168,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         }
     }
 
-    /// Runs `work` on a node and waits for its answer. Returns the number of removed messages, if the answer has one.
-    /// `resource` names the affected object in errors.
+    /// Runs `work` on the endpoint's own node or on `other`, and waits for its answer. Returns the number of removed
+    /// messages, if the answer has one. `resource` names the affected object in errors.
     func outcome(
         about resource: String, on other: (any NodeLoop)? = nil,
         of work: @escaping @Sendable (Node, _ completed: @escaping (NodeAnswer) -> Void) -> Void

@@ -50,7 +50,8 @@ extension Node {
             // this node was full, so that the text stays exactly as in RabbitMQ.
             let warnsOfOtherQueues = queues.count > 1 && outcome != .refused
             let suffix = warnsOfOtherQueues ? "; other queues may have it" : ""
-            // `text` begins with the name of the reply code, and `explanation` is the same without it.
+            // The reason for a missing queue or node begins with its reply code: "NOT_FOUND - home node …". Other
+            // reasons leave the code out, which is how `explanation` differs from `text`.
             let reason = failure.code == .notFound ? failure.text : failure.explanation
             completed(.failure(.refused(resource, reason: reason + suffix)))
         }

@@ -3,6 +3,7 @@ internal import WarrenManagementModel
 
 /// A copy-on-write snapshot of a node's settings, which can be sorted and searched outside the node's loop.
 struct SettingsCopy: Sendable {
+    /// The users from the startup configuration. All other users are stored in `global`.
     let users: Users
     private let global: SettingTable
     private let hosts: NameTable<SettingTable>

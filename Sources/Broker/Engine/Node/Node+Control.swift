@@ -120,8 +120,9 @@ extension Node {
             .control { _ in
                 for element in rest.prefix(perSlice) { visit(element) }
                 rest = rest.dropFirst(perSlice)
-                if rest.isEmpty { finished() }
-                return rest.isEmpty
+                let isTaskFinished = rest.isEmpty
+                if isTaskFinished { finished() }
+                return isTaskFinished
             })
     }
 }

@@ -56,7 +56,8 @@ extension Node {
                 consumer.channel.queueDeleted(under: consumer)
             }
             remainingConsumers = remainingConsumers.dropFirst(sliceSize)
-            // Using `queue` here makes the closure retain it. The consumers do not retain their queue.
+            // The work also ends early if the queue has no consumers left. That test makes the closure retain `queue`,
+            // which it must, because the consumers do not retain their queue.
             return remainingConsumers.isEmpty || queue.consumers.isEmpty
         }
     }

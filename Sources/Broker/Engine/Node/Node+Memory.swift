@@ -10,7 +10,7 @@ extension Node {
     /// Called when a connection stops reading from a publisher. Schedules a memory check, which may resume it.
     func noteReadingPaused(_ connection: Connection) {
         alarms.pause(connection)
-        watchMemory()
+        scheduleAlarmCheck()
     }
 
     /// Called in every tick. Starts or continues the periodic measurement of memory and disk space, and then raises or
@@ -45,7 +45,8 @@ extension Node {
         // Publishers get a new allowance, so those that had used up the last one may continue.
         alarms.updatePublishAllowance(memoryInUse: memoryInUse)
         if !alarms.isRaised { resumeReading() }
-        store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
+        let memoryCheckNumber = alarms.memoryWindow
+        store.eviction.evictUnacked(inMemoryCheck: memoryCheckNumber)
         alarms.endMeasurement()
     }
 
@@ -63,8 +64,8 @@ extension Node {
     /// Without this, the memory would never be freed.
     private func closeConnectionHoldingMostMemory() {
         guard alarms.isMemoryShort else { return }
-        // Only one connection is closed at a time, so check again even if the node stays idle.
-        watchMemory()
+        // Closing one connection may not be enough, and an idle node would not check again by itself.
+        scheduleAlarmCheck()
         guard isUnfinishedWorkTooLarge else { return }
         let largestHolder = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
         largestHolder?.fail(
@@ -98,19 +99,20 @@ extension Node {
 
     /// Checks the free disk space. During a disk alarm, the check repeats even on an idle node.
     private func checkDisk() {
-        guard store.journal.keepsBytes else { return }
+        let usesDisk = store.journal.keepsBytes
+        guard usesDisk else { return }
         // Also reserve space for the unwritten parts of snapshots, so that publishers cannot use it up.
         alarms.update(
             diskFree: configuration.storage.freeBytes, sharedBy: configuration.nodesOnDisk,
             needed: configuration.diskFreeLimit + replicas.unwrittenBytes)
         guard alarms.isDiskShort else { return }
         // Keep polling, because this node is not notified if another program frees up space.
-        watchMemory()
+        scheduleAlarmCheck()
         // Journal space is normally reclaimed after a write, but there may be no writes while publishers are blocked.
         store.space.reclaim()
     }
 
-    private func watchMemory() {
+    private func scheduleAlarmCheck() {
         if let deadline = alarms.requestTimer() { timers.insert(Timer(deadline: deadline, target: .memory)) }
     }
 
@@ -119,6 +121,7 @@ extension Node {
     /// finishing that work frees its memory.
     private func freeMemoryOfPausedRelays() {
         guard alarms.isRaised else { return }
+        // `alarms.paused` may still list a relay that has resumed reading since.
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {
             for channel in relay.sortedChannels where channel.unacked.count > 0 || !channel.consumers.isEmpty {
                 channel.cancelConsumersAndRequeue()

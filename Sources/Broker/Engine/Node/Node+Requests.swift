@@ -155,6 +155,7 @@ extension Node {
             if policyRollout.isRunning, case .done = answer { return policyRollout.answerWhenFinished(number) }
             answerControl(number, answer)
         case .node, .check:
+            // The node's own requests need no answer.
             break
         }
     }
@@ -187,6 +188,7 @@ extension Node {
             // Removing a binding that does not exist succeeds, even if its exchange or queue is missing (RabbitMQ,
             // "Specification": queue.unbind is idempotent).
             guard host.exchanges[exchange]?.has(binding) ?? false else { return .done }
+            // Another connection's exclusive queue must not be unbound.
             if case .queue(let name) = binding.destination { _ = try usableQueue(name, by: origin, in: host) }
             return propose(.unbind(virtualHost: host.name, exchange: exchange, binding), from: origin)
         case .reap(let id):
@@ -194,7 +196,9 @@ extension Node {
         }
     }
 
-    /// Deletes a queue if it still has no owner or is still expired. Returns the answer, or nil if it will come later.
+    /// Deletes a queue if it still has no owner or is still expired. Only the node itself requests this, and it needs
+    /// no answer, so the result is `.done` even if the request is postponed. It is nil if the deletion of an ownerless
+    /// queue has been proposed.
     private func deleteIfNoLongerNeeded(_ request: NodeRequest, queueID id: UInt64, from origin: Origin) -> NodeAnswer?
     {
         guard let queue = queue(id: id) else { return .done }
@@ -286,9 +290,9 @@ extension Node {
     ) throws(ProtocolException) -> NodeAnswer? {
         if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
         let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
-        // An existing quorum queue, or a classic queue on another node, answers the declaration itself. Redeclaring an
-        // exclusive queue is left to the metadata group instead, because its owner may have disconnected and this node
-        // may not have applied the deletion yet.
+        // An existing queue that is not local (a quorum queue, or a classic queue on another node) answers the
+        // declaration itself. But if it is exclusive, a declaration that is not passive is left to the metadata group,
+        // because the owner may have disconnected and this node may not have applied the deletion yet.
         if let existingQueue = host.queuesByName[name], !existingQueue.isLocal,
             passive || existingQueue.settings.exclusiveOwner == nil
         {
@@ -301,7 +305,7 @@ extension Node {
             return try existingQueue.carryOut(request, from: origin)
         }
         // A queue that has lost its owner or its last consumer is deleted once its remaining dead letters have been
-        // published. The declaration waits for that, and then makes a new queue.
+        // published. A declaration that is not passive waits for that, and then makes a new queue.
         if let existingQueue = host.queuesByName[name], hasNoOwner(existingQueue), let classic = existingQueue.classic {
             // Another node is declaring the queue on behalf of its client. Tell that node to retry, because the queue
             // is about to be deleted.

@@ -55,8 +55,8 @@ extension Node {
         guard hasExpired else { return }
         // Schedule another check in advance, in case the deletion fails.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
-        // A policy that has not been applied yet may change `expires`. In that case, leave the decision to the next
-        // check.
+        // Until the limits are final, a policy that has not been applied yet may change `expires`, so leave the
+        // decision to the next check.
         guard areLimitsFinal else { return }
         submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
     }

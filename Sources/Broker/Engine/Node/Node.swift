@@ -262,7 +262,7 @@ package final class Node {
     /// Carries out what has been asked for since the last tick, within this tick's limits. Returns whether another tick
     /// is needed at once, and when the next timer is due.
     package func tick(now: Instant) -> TickOutcome {
-        // A transport has called back during a tick. The next tick does the work.
+        // A transport may call this again from within a tick. Ticks do not nest, so leave the work to the next one.
         guard !isTicking else { return TickOutcome(hasMore: true, nextDeadline: nil) }
         self.now = now
         isTicking = true
@@ -309,6 +309,7 @@ package final class Node {
     /// is scheduled meanwhile has its turn in the next tick.
     private func deliverFromScheduledQueues() {
         var budget = sliceLimit(Limits.deliveriesPerTick)
+        // `work.scheduled` grows during the loop, so `turnsLeft` limits the turns to the queues that are in it now.
         var turnsLeft = work.scheduled.count
         var servedCount = 0
         while servedCount < work.scheduled.count, turnsLeft > 0, budget > 0 {

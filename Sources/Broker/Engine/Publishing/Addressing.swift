@@ -62,7 +62,8 @@ struct Addressing {
                 .preconditionFailed,
                 "invalid message: CC and BCC have \(copies.count) keys; \(Limits.copyKeys) are allowed")
         }
-        guard blindCopies.shortStrings.count <= Limits.blindCopyBytes else {
+        let encodedBlindBytes = blindCopies.shortStrings.count
+        guard encodedBlindBytes <= Limits.blindCopyBytes else {
             throw ProtocolException(
                 .preconditionFailed, "invalid message: the keys of BCC exceed \(Limits.blindCopyBytes) bytes")
         }

@@ -67,8 +67,9 @@ extension Channel {
         }
     }
 
-    /// Sends the acks and nacks that are due. Does nothing if the channel is closing, or is in the middle of sending a
-    /// large message body, which no other frame of the channel may interrupt.
+    /// Sends the acks and nacks that are due. Does nothing if the channel is closing. No other frame of the channel may
+    /// interrupt a large message body, so it also does nothing while one is being sent (`sending`), or after one was
+    /// cut off (`isMuted`).
     func sendConfirms() {
         guard sending == nil, phase == .open, !isMuted else { return }
         let ackedCount = confirms.flush(

@@ -59,7 +59,7 @@ extension Channel {
 
     /// Publishes the message straight from `rest` if its header and body are already there. Otherwise starts an
     /// `assembly`, which collects the following frames. A message is always assembled while tracing is on, or if it
-    /// uses `CC`, `BCC` or direct reply-to.
+    /// uses `CC` or `BCC`, or asks for a direct reply in its `reply_to`.
     ///
     /// - Parameter key: The encoded exchange name and routing key.
     /// - Returns: The number of bytes consumed from `rest`, which starts with `frame`.
@@ -79,7 +79,8 @@ extension Channel {
             if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
                 record = storeMessage(key: key, header: content.payload, body: body, in: node)
             }
-            let isPersistent = content.scan.deliveryMode == 2
+            let persistentDeliveryMode: UInt8 = 2
+            let isPersistent = content.scan.deliveryMode == persistentDeliveryMode
             let message = PublishedMessage(
                 record: record, bodyBytes: body.count, isPersistent: isPersistent, lifetime: lifetime,
                 isMandatory: isMandatory)
@@ -299,6 +300,7 @@ extension Channel {
     @inline(__always)
     private func accept(_ publish: Publish, in node: Node) {
         // A message that another node has forwarded is not forwarded a second time if its queue has moved meanwhile.
+        // A message in a transaction is the exception: the commit passes it on.
         if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuseRelayed(publish) }
         connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
         guard transaction == nil else {

@@ -105,7 +105,8 @@ final class Firehose {
         if isItselfTraceMessage { return nil }
         guard let originalHeader = try? ContentHeader(decoding: node.store.header(of: event.record)) else { return nil }
         let properties = originalHeader.properties
-        let ccKeys = properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []
+        let ccHeaderName = CopyHeader.open.rawValue
+        let ccKeys = properties.headers?[ccHeaderName]?.routingKeys ?? []
         let routingKeys = [Array(key.routingKey)] + ccKeys + key.blindCopies
         var headers = event.headers
         headers["exchange_name"] = .bytes(Array(key.exchange))

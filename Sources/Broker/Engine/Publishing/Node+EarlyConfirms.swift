@@ -6,6 +6,7 @@ extension Node {
     /// Stores the channel and the publish number in a message's record, so that `confirmEarly` can confirm the publish.
     @inline(__always)
     func allowEarlyConfirm(_ number: UInt64, of channel: Channel, _ record: RecordPosition) {
+        // Without a disk, no confirm waits for a write.
         guard store.journal.keepsBytes else { return }
         // `channel.publisher` is the channel's number in `publishers`, or 0 if it has not been registered there yet.
         if channel.publisher == 0 { channel.publisher = publishers.add(channel) }
@@ -18,6 +19,7 @@ extension Node {
         let (publisher, number) = MessageRecord.publish(of: record)
         // Only `allowEarlyConfirm` stores a publisher other than 0.
         guard publisher != 0 else { return }
+        // A message that has been written is confirmed in the usual way.
         let isAlreadyWritten = MessageRecord.location(of: record) < store.journal.readable
         if isAlreadyWritten { return }
         publishers[publisher]?.settleConfirms(number, through: number)

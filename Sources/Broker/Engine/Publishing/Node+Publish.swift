@@ -24,6 +24,8 @@ extension Node {
     /// `publish`, it leaves the publish counters unchanged. Returns the outcome for the queues on this node.
     @inline(__always)
     func place(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
+        // A route that is known to be local has no direct reply-to addresses and no remote queues. Any other route may
+        // have either, so deliver its replies and then check the queues themselves.
         if let record = publish.message.record, !isKnownLocal(publish.route) {
             deliverReplies(of: publish)
             if !isLocal(publish) {
@@ -70,7 +72,7 @@ extension Node {
         for receiver in receivers {
             switch receiver {
             case .home(let relayed, let queues):
-                // A firehose copy needs no confirm.
+                // A notice is a copy for the firehose, and needs no confirm.
                 if case .notice = publisher {
                     relayed.notify(record, publish.message, to: queues)
                 } else {
@@ -97,12 +99,14 @@ extension Node {
         let outcome = enqueue(localPublish, from: publisher)
         // Tell each outbox where the message that it has just received must go.
         for (outbox, ids) in targets {
-            // Only a client's committed message must be accepted by a full queue. Any other counts as a dead letter.
+            // `OutboxMessage.isDeadLetter` lets a full queue refuse the message. It is set for every message except
+            // those that a client has published in a transaction.
             let mayBeRefused = !publisher.mustArrive(on: publish.route)
             let message = OutboxMessage(
                 sequence: outbox.messages.lastSequence, lifetime: publish.message.lifetime,
                 isPersistent: publish.message.isPersistent, isDeadLetter: mayBeRefused, targets: ids)
             if case .commit(let end, _) = publisher {
+                // Here `isDeadLetter` means that the commit does not wait for the message to arrive.
                 end.post(message, to: outbox, isDeadLetter: publish.route.kind == .deadLetter)
             } else if let committing {
                 // This dead letter was caused by a commit, so it is handed over together with that commit's messages.
@@ -127,7 +131,8 @@ extension Node {
             case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
             case .relayed(let relayed):
                 let index = targetIndexByHome[relayed.home] ?? targets.count
-                if index == targets.count {
+                let isNewHome = index == targets.count
+                if isNewHome {
                     targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
                 }
                 targetIndexByHome[relayed.home] = index
@@ -165,6 +170,7 @@ extension Node {
     /// Whether any of the queues refuses the message because it is full. For a client's publish, full queues first
     /// deliver to their waiting consumers, which may make room.
     private func isRefused(_ publish: Publish, from publisher: PublishOrigin) -> Bool {
+        // A client's commit is atomic, so even a full queue takes its messages.
         guard !publisher.mustArrive(on: publish.route) else { return false }
         if publish.route.kind == .keptDeadLetter {
             // An at-least-once dead letter can wait in its source queue, so a full queue refuses it in every overflow

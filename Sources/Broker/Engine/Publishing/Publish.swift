@@ -70,7 +70,9 @@ enum PublishOrigin {
     func mustArrive(on route: CachedRoute) -> Bool {
         guard case .commit(let end, _) = self else { return false }
         // The node also makes commits of its own, for dead letters. Those have no channel.
-        return end.channel != nil && route.kind == .ordinary
+        let isClientCommit = end.channel != nil
+        // Every kind of route other than `ordinary` is for dead letters.
+        return isClientCommit && route.kind == .ordinary
     }
 }
 

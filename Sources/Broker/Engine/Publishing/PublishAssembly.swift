@@ -5,6 +5,8 @@ internal import WarrenJournal
 /// message's record. A body larger than `Limits.chunkBytes` goes into chunks instead, which become a message only when
 /// the last chunk is complete.
 struct PublishAssembly {
+    private static let persistentDeliveryMode: UInt8 = 2
+
     /// The route; nil for a delivery that another node sends to a consumer on this node.
     let route: CachedRoute?
     /// The encoded exchange name and routing key, followed by any `BCC` keys, as `MessageRecord` stores them.
@@ -54,6 +56,7 @@ struct PublishAssembly {
         let addressing = try Addressing(payload, replyAddress: replyAddress)
         try Self.checkHeader(bytes: addressing.header.count)
         copies = addressing.copies
+        // `BCC` has been removed from the header, so the record keeps its keys after the routing key.
         key += addressing.blindCopies.shortStrings
         addressing.header.withUnsafeBytes {
             begin(header: $0, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
@@ -79,7 +82,7 @@ struct PublishAssembly {
         header = Array(payload)
         // The size has already been checked against `Limits.messageBytes`.
         bodyBytes = Int(clamping: scan.bodySize)
-        isPersistent = scan.deliveryMode == 2
+        isPersistent = scan.deliveryMode == Self.persistentDeliveryMode
         let newRecord = node.store.memory.allocate(
             MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
         writeKeyAndHeader(to: newRecord, in: node)

@@ -29,7 +29,7 @@ enum Expiration {
         let rest = digits.dropFirst(number.count)
         guard rest.isEmpty else { throw invalid("{leftover_string,\"\(rest)\"}") }
         let value = Int64(sign + number)  // nil if the number overflows
-        let isNegative = sign == "-" && value != 0
+        let isNegative = sign == "-" && value != 0  // "-0" is accepted
         if isNegative { throw invalid("{value_negative,\(sign)\(number)}") }
         guard let value, value <= maxMilliseconds else { throw invalid("{value_too_large,\(number)}") }
         return UInt64(value)

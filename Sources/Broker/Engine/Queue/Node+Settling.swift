@@ -9,8 +9,9 @@ extension Node {
     @inline(__always)
     func acknowledge(_ entry: QueueEntry, of queue: Queue) {
         guard mayConfirmEarly else { return drop(entry, of: queue) }
-        let isInNoOtherQueue = !entry.isCold && store.memory.references(to: entry.record) == 1
-        if isInNoOtherQueue { confirmEarly(store.memory.bytes(of: entry.record)) }
+        // A cold message is on disk already, so it needs no early confirm.
+        let isLastReferenceInMemory = !entry.isCold && store.memory.references(to: entry.record) == 1
+        if isLastReferenceInMemory { confirmEarly(store.memory.bytes(of: entry.record)) }
         removeForGood(entry, of: queue)
     }
 
@@ -51,6 +52,7 @@ extension Node {
     func settle(_ entry: QueueEntry, of queue: Queue, _ settlement: Settlement) {
         if entry.isRelayed || queue.isStale(entry) {
             // The message is not in this node's current copy of the queue, so only the reference to it is released.
+            // `relayedUnacked` counts stale deliveries too.
             queue.relayedUnacked -= 1
             store.forget(entry)
         } else {

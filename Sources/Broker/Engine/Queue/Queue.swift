@@ -224,8 +224,8 @@ final class Queue {
 
     /// Puts a message back at its position, without marking it redelivered.
     func putBack(_ entry: QueueEntry) {
-        // If the message cannot be put back here, just release it. Another node requeues the deliveries that it made,
-        // and a deleted queue accepts no messages.
+        // Only a classic queue on this node takes a message back, provided that it still exists and made the delivery
+        // itself. Otherwise just release the message. If another node delivered it, that node requeues it.
         guard let classic, !isDeleted, !entry.isRelayed else {
             if mirroring == nil { return node.drop(entry, of: self) }
             // In a mirrored queue the current leader may still have the message, so only free it, without reporting a

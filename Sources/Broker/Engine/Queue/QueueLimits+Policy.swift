@@ -26,8 +26,10 @@ extension QueueLimits {
             // choosing a queue name that causes this doubt.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
-            merged.messageTTL = Self.shorter(nil, policy.number("message-ttl"))
-            merged.expires = Self.shorter(nil, policy.number("expires"))
+            // `Policy.safestVersion` has already removed the TTLs of the policy that is in doubt.
+            let ignoredArgument: UInt64? = nil
+            merged.messageTTL = Self.shorter(ignoredArgument, policy.number("message-ttl"))
+            merged.expires = Self.shorter(ignoredArgument, policy.number("expires"))
         }
         return merged
     }

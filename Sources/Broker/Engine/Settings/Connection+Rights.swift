@@ -26,6 +26,7 @@ extension Connection {
 
     /// Throws unless the user may open another channel.
     func checkChannelLimit() throws(ProtocolException) {
+        // A relay's channels are checked by the client's own node.
         guard !isRelay, let limit = node.reachedLimit(ClientCounts.Key(.userChannels, user)) else { return }
         throw ProtocolException(
             .notAllowed,
@@ -56,6 +57,7 @@ extension Connection {
     /// Updates the node's counts of connections and channels, after this connection or one of its channels has opened
     /// or closed. `counted` holds what the connection has contributed to them so far.
     func recount(isOpen: Bool = true) {
+        // A relay stands for a client of another node, which counts that client itself.
         guard !isRelay else { return }
         let current = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)
         let connectionChange = current.connections - counted.connections

@@ -43,6 +43,7 @@ extension Node {
     }
 
     private func closeConnections(ofDeletedUser name: String) {
+        // Compare the bytes, because `==` would also match a different name that is equivalent in Unicode.
         // order-free: the connections are sorted below.
         let userConnections = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(name.utf8) }
         for connection in userConnections.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {

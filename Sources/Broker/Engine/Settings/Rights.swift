@@ -62,6 +62,7 @@ final class Rights {
     func check(_ request: NodeRequest) throws(ProtocolException) {
         budget = Pattern.Budget()
         switch request {
+        // No right is needed to cancel a consumer, or to reap: the broker itself deletes an abandoned or expired queue.
         case .declareExchange(_, _, _, passive: true), .declareQueue(_, _, passive: true), .cancel, .reap: break
         // Declaring a direct reply-to queue creates nothing. It only checks whether its client is still connected.
         case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
@@ -87,7 +88,8 @@ final class Rights {
     /// Throws unless the user may publish with a routing key to an exchange, which need not exist.
     func checkPublish(to exchange: String, key: String) throws(ProtocolException) {
         budget = Pattern.Budget()
-        if lastWritableExchange != .exchange(exchange) { try check(write, .exchange(exchange)) }
+        let isKnownToBeWritable = lastWritableExchange == .exchange(exchange)
+        if !isKnownToBeWritable { try check(write, .exchange(exchange)) }
         lastWritableExchange = .exchange(exchange)
         try check(key: key, on: exchange, isPublish: true)
     }

@@ -24,6 +24,7 @@ struct SettingTable: Sendable {
 
     mutating func set(_ setting: Setting) {
         let id = setting.id
+        // Take the details out of the table, so that changing them does not copy them.
         var details = kinds[id.kind]?.removeValue(forKey: id.name) ?? NameTable()
         details[id.detail ?? ""] = setting
         kinds[id.kind, default: NameTable()][id.name] = details
@@ -40,6 +41,7 @@ struct SettingTable: Sendable {
     /// The value of a limit of the vhost, or of `user` if given. Nil if the limit is not set or is negative.
     func limit(_ name: String, ofUser user: String? = nil) -> Int? {
         let kind: Setting.Kind = user == nil ? .vhostLimit : .userLimit
+        // The vhost's own limits are stored under the empty name.
         switch self[kind, user ?? "", detail: name] {
         case .vhostLimit(let limit)?, .userLimit(let limit)?: return limit.value < 0 ? nil : limit.value
         default: return nil

@@ -14,7 +14,7 @@ final class CompactionPass {
     private var contents: SegmentContents?
     private var nextRecord = 0
     /// Whether a segment could not be emptied, because a message in it was not found.
-    private var hasLeftSegments = false
+    private var hasUnemptiedSegments = false
     private var copiedBytes = 0
     /// The store's estimate of the journal bytes that messages need, at the time when the pass began.
     let keptBytes: Int
@@ -46,7 +46,7 @@ final class CompactionPass {
         self.compactsAllSegments = compactsAllSegments
     }
 
-    /// Does the next step of the pass. Returns true if the pass has ended or is waiting for another operation.
+    /// Does the next step of the pass. Returns true if the pass has ended, or must wait until `resume` is called.
     func proceed(in node: Node) -> Bool {
         isParked = false
         switch step {
@@ -99,7 +99,7 @@ final class CompactionPass {
     /// them as the size of everything that is still needed.
     private func end(in node: Node) {
         node.store.space.ended(
-            self, hasLeftSegments: hasLeftSegments, copiedBytes: segments.isEmpty ? copiedBytes : nil)
+            self, hasUnemptiedSegments: hasUnemptiedSegments, copiedBytes: segments.isEmpty ? copiedBytes : nil)
     }
 
     private func moveToNextSegment() {
@@ -121,8 +121,9 @@ final class CompactionPass {
             { [self] node, entry, queue, channel, tag in
                 guard entry.isJournaled(in: segment) else { return nil }
                 if queue.isDeleted || entry.isRelayed || queue.isStale(entry) {
-                    // Do not copy this message, and stop counting it as needed. Either its queue is deleted, or it was
-                    // delivered in an earlier term of this node as leader and only the current leader stores it.
+                    // Do not copy this message, and stop counting it as needed. Either its queue is deleted, or it
+                    // belongs to the current leader, because it was delivered by another node or in an earlier term of
+                    // this node as leader.
                     node.store.unkeep(entry)
                     return entry.uncounted
                 }
@@ -168,7 +169,7 @@ final class CompactionPass {
         attempt += 1
         step = .begin
         if attempt == Limits.rewritingAttempts {
-            hasLeftSegments = true
+            hasUnemptiedSegments = true
             moveToNextSegment()
         }
     }
@@ -220,7 +221,8 @@ final class CompactionPass {
     private func moved(_ entry: QueueEntry, from old: JournalLocation, to new: JournalLocation, in node: Node)
         -> QueueEntry
     {
-        if !entry.isCold {
+        let isInMemory = !entry.isCold
+        if isInMemory {
             let bytes = node.store.memory.bytes(of: entry.record)
             let recordedLocation = MessageRecord.location(of: bytes)
             if recordedLocation == old {
@@ -261,6 +263,7 @@ final class CompactionPass {
             case .queue(let queue): queue.entry(name.sequence)
             case .channel(let channel, let tag): channel.unacked.entry(tag)
             }
+        // The record of a large body is never evicted, so a cold entry cannot refer to one.
         guard let entry, !entry.isCold else { return false }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let currentBodyID = MessageRecord.bodyID(of: bytes, MessageRecord.shape(of: bytes))

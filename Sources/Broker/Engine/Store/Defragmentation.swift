@@ -4,6 +4,10 @@ internal import WarrenJournal
 /// and a queue with a few hundred dead letters could fill the memory. When too much is wasted like that, the remaining
 /// messages are copied into common segments.
 final class Defragmentation {
+    /// The publisher, and the publish number, in a record for which no confirm waits.
+    private static let noPublisher: UInt64 = 0
+    private static let noPublish: UInt64 = 0
+
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
     private var isRunning = false
@@ -69,8 +73,9 @@ final class Defragmentation {
     }
 
     /// Copies an entry's message, and the chunks of a large body, out of mostly unused memory segments. Returns the
-    /// entry that replaces it; nil if the entry stays as it is.
+    /// new entry, which refers to the copy; nil if the entry stays as it is.
     func relocated(_ entry: QueueEntry) -> QueueEntry? {
+        // A cold message is only on disk, so it has no record in memory.
         guard !entry.isCold else { return nil }
         let oldBytes = store.memory.bytes(of: entry.record)
         let isShared = store.memory.references(to: entry.record) > 1
@@ -112,12 +117,12 @@ final class Defragmentation {
         let oldBytes = store.memory.bytes(of: entry.record)
         // Do not copy the record while its publisher waits for the disk. A publish is confirmed early once no queue
         // refers to its record any more, and a queue that holds a copy would go unnoticed.
-        let hasPublisher = MessageRecord.publish(of: oldBytes).publisher != 0
+        let hasPublisher = MessageRecord.publish(of: oldBytes).publisher != Self.noPublisher
         let isOnDisk = MessageRecord.location(of: oldBytes) < store.journal.readable
         if hasPublisher, !isOnDisk { return nil }
         let record = relocate(entry.record)
         // No confirm waits for the copy.
-        MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: record))
+        MessageRecord.setPublish(Self.noPublish, by: Self.noPublisher, of: store.memory.bytes(of: record))
         return entry.warmed(at: record)
     }
 
@@ -138,6 +143,7 @@ extension ClassicQueue {
     /// Relocates the messages after `cursor` and advances it. Each visited message costs one unit of `budget`. Returns
     /// true if budget is left, which means that all messages have been visited.
     func relocate(from cursor: inout DefragmentationCursor, budget: inout Int) -> Bool {
+        // A queue keeps its messages in two collections, `sorted` and `ready`, which are visited in that order.
         // Collect the sequences first, because `sorted` cannot be changed while it is being visited.
         var visitedSequences: [UInt64] = []
         sorted.visit(after: cursor.sorted) { entry in

@@ -25,7 +25,8 @@ final class Eviction {
         let queues = node.topology.queues.slots
         guard !queues.isEmpty else { return outboxesHaveMore }
         // Each queue keeps its first messages in memory. Together they may use at most half of the eviction threshold.
-        let warmBytesPerQueue = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
+        let evictionThreshold = node.configuration.warmBytesInForce
+        let warmBytesPerQueue = min(Limits.keptWarmBytes, evictionThreshold / 2 / queues.count)
         for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
             if nextQueue >= queues.count { nextQueue = 0 }
             let queueHasMore = queues[nextQueue]?.stored?.evict(keeping: warmBytesPerQueue, budget: &budget) ?? false
@@ -41,7 +42,8 @@ final class Eviction {
     func evictUnacked(inMemoryCheck number: UInt64) {
         // Compare periods instead of testing for an exact multiple, because the caller skips a check while it counts
         // very many queues.
-        let period = number / Limits.evictionWindows
+        let checksPerPeriod = Limits.evictionWindows
+        let period = number / checksPerPeriod
         guard period > lastPeriod else { return }
         lastPeriod = period
         // Skip the pass during a commit, which may be reading some of these messages back from disk.

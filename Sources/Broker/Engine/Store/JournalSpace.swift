@@ -40,11 +40,11 @@ final class JournalSpace {
     /// Otherwise a crash could lose the records that settled their messages.
     func reclaim() {
         guard store.journal.keepsBytes else { return }
-        if let (lastSegment, position) = removal {
+        if let (lastToRemove, position) = removal {
             guard position <= store.journal.durable else { return }
             removal = nil
-            store.removeSegments(through: lastSegment)
-            if let damagedThrough, lastSegment >= damagedThrough { self.damagedThrough = nil }
+            store.removeSegments(through: lastToRemove)
+            if let damagedThrough, lastToRemove >= damagedThrough { self.damagedThrough = nil }
         }
         // The segments may hold records of a commit that is not complete yet.
         guard store.openCommits == 0 else { return }
@@ -70,14 +70,16 @@ final class JournalSpace {
     private func rewriteMetadata(through lastSegment: UInt64, topologyFloor: UInt64) {
         // A damaged journal counts as infinitely large, so that the rewrite always takes place.
         let journalBytes = damagedThrough == nil ? store.journal.byteCount : .max
+        let isBlockedByTopology = lastSegment >= topologyFloor
         #if PLANTED_FAULTS
-            if node.plantedFault == .unreadableFirstIndex, lastSegment >= topologyFloor {
+            if node.plantedFault == .unreadableFirstIndex, isBlockedByTopology {
                 return store.topology.beginRewrite()
             }
         #endif
-        if lastSegment >= topologyFloor, journalBytes > store.topology.byteCount * Limits.snapshotGain {
+        if isBlockedByTopology, journalBytes > store.topology.byteCount * Limits.snapshotGain {
             store.topology.beginRewrite()
         } else {
+            // This does nothing unless a Raft group needs these segments and its snapshot is small enough.
             node.replicas.rewrite(through: lastSegment, freeing: journalBytes)
         }
     }
@@ -124,8 +126,9 @@ final class JournalSpace {
         let isStarting = node.storedGroups.isHeld || hasUnrestoredMessages
         guard pass == nil, store.openCommits == 0, !isStarting else { return }
         let journalBytes = store.journal.byteCount
-        let isWorthIt = damagedThrough != nil || journalBytes > allowance
-        let isDue = isWorthIt && journalBytes > nextPassBytes
+        let isDamagedOrTooLarge = damagedThrough != nil || journalBytes > allowance
+        // After a pass that could not empty some segments, the journal must grow before the next one.
+        let isDue = isDamagedOrTooLarge && journalBytes > nextPassBytes
         guard always || isDue else { return }
         // Leave out the open segment, which still takes records, and segments that are not fully on disk yet.
         let endSegment = min(store.journal.segment, store.journal.readable.segment)
@@ -160,10 +163,10 @@ final class JournalSpace {
     func isRunning(_ pass: CompactionPass) -> Bool { self.pass === pass }
 
     /// Records the end of a compaction pass. `copiedBytes` is nil if the pass did not look at all segments.
-    func ended(_ pass: CompactionPass, hasLeftSegments: Bool, copiedBytes: Int?) {
+    func ended(_ pass: CompactionPass, hasUnemptiedSegments: Bool, copiedBytes: Int?) {
         self.pass = nil
         if let copiedBytes { lastPass = (copiedBytes, pass.keptBytes) }
         // If some segments could not be emptied, try again only when the journal has grown by a segment.
-        nextPassBytes = hasLeftSegments ? store.journal.byteCount + node.configuration.segmentBytes : 0
+        nextPassBytes = hasUnemptiedSegments ? store.journal.byteCount + node.configuration.segmentBytes : 0
     }
 }

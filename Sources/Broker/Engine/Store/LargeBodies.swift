@@ -5,6 +5,9 @@ internal import WarrenJournal
 /// written as soon as it has arrived, and read from disk again if it is not in memory when it must be sent. A chunk
 /// takes effect only when a message's record refers to its body.
 final class LargeBodies {
+    /// The id of a body that has not been given one yet.
+    private static let noID: UInt64 = 0
+
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
     /// Maps the id of each journaled body to the in-memory record of its message.
@@ -61,7 +64,7 @@ final class LargeBodies {
     ) -> Bool {
         let record = store.memory.bytes(of: position)
         var id = MessageRecord.bodyID(of: record, shape)
-        if id == 0 {
+        if id == Self.noID {
             id = register(position)
             MessageRecord.setBodyID(id, of: record, shape)
         }
@@ -203,8 +206,8 @@ final class LargeBodies {
         guard sourceShape.isChunked, sourceShape.chunkCount == targetShape.chunkCount else { return }
         let id = MessageRecord.bodyID(of: source, sourceShape)
         MessageRecord.setBodyID(id, of: target, targetShape)
-        MessageRecord.setBodyID(0, of: source, sourceShape)
-        if id != 0 { records[id] = new }
+        MessageRecord.setBodyID(Self.noID, of: source, sourceShape)
+        if id != Self.noID { records[id] = new }
         for index in 0..<sourceShape.chunkCount {
             MessageRecord.setChunk(
                 index, to: MessageRecord.chunk(index, of: source, sourceShape), of: target, targetShape)
@@ -219,7 +222,7 @@ final class LargeBodies {
         let target = store.memory.bytes(of: new)
         let sourceShape = MessageRecord.shape(of: source)
         let targetShape = MessageRecord.shape(of: target)
-        MessageRecord.setBodyID(0, of: target, targetShape)
+        MessageRecord.setBodyID(Self.noID, of: target, targetShape)
         for index in 0..<sourceShape.chunkCount {
             let memory = MessageRecord.chunk(index, of: source, sourceShape).memory
             if let memory { store.memory.retain(memory) }
@@ -236,16 +239,16 @@ final class LargeBodies {
         let id = chunkRecord.body
         let index = chunkRecord.index
         let chunkBytes = chunkRecord.bytes
-        let bytes = store.memory.bytes(of: position)
-        let shape = MessageRecord.shape(of: bytes)
+        let message = store.memory.bytes(of: position)
+        let shape = MessageRecord.shape(of: message)
         guard index < UInt64(shape.chunkCount) else { return 0 }
-        var chunk = MessageRecord.chunk(Int(index), of: bytes, shape)
+        var chunk = MessageRecord.chunk(Int(index), of: message, shape)
         guard chunk.location == record.location else { return 0 }
-        // Count the copy as needed before the old record stops being counted.
+        // Journal the copy first, which marks it as needed. Only then give up the old record.
         let location = journalChunk(chunkBytes, Int(index), of: id)
         store.unkeep(bodyBytes: chunkBytes.count, in: record.location.segment)
         chunk.location = location
-        MessageRecord.setChunk(Int(index), to: chunk, of: bytes, shape)
+        MessageRecord.setChunk(Int(index), to: chunk, of: message, shape)
         return chunkBytes.count
     }
 }

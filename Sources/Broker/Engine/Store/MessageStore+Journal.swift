@@ -14,19 +14,20 @@ extension MessageStore {
         let shape = MessageRecord.shape(of: bytes)
         // Any chunks of a large body that are not journaled yet must be written before the message.
         if shape.isChunked { bodies.journalChunks(of: record, shape) }
-        let count = shape.journaledBytes
+        let messageBytes = shape.journaledBytes
         let nameBytes = MessageName.byteCount + (hasOwnExpiries ? MemoryLayout<UInt64>.size : 0)
         var writer = append(
             .publish, or: .transactionPublish, ofCommit: currentCommit,
-            byteCount: PublishRecord.headerBytes + durable * nameBytes + count)
+            byteCount: PublishRecord.headerBytes + durable * nameBytes + messageBytes)
         let queueCountAndFlag = hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable
         PublishRecord.writeHeader(
-            to: &writer, wallExpiry: wallExpiry(expiry), names: queueCountAndFlag, messageBytes: count)
+            to: &writer, wallExpiry: wallExpiry(expiry), names: queueCountAndFlag, messageBytes: messageBytes)
         for queue in queues where queue.isDurable {
+            // The message has just been enqueued, so it has the queue's last sequence.
             MessageName(queue: queue.id, sequence: queue.classic?.lastSequence ?? 0).write(to: &writer)
             if hasOwnExpiries { writer.write(wallExpiry(queue.expiry(of: expiry))) }
         }
-        writer.write(from: bytes + MessageRecord.memoryBytes, count: count)
+        writer.write(from: bytes + MessageRecord.memoryBytes, count: messageBytes)
         MessageRecord.setLocation(journal.location, of: bytes)
         // A chunked body adds no bytes here, because each chunk was counted when it was journaled.
         keep(durable, bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
@@ -55,8 +56,8 @@ extension MessageStore {
         if shape.isChunked {
             return spillChunks(of: entry, shape)
         }
-        // A record has one location, so a message in several queues is written for each of them. A message in many
-        // queues stays in memory: its copies would take far more of the disk than they free.
+        // A record has one location, so each queue needs its own, unshared copy of the message to write. A message in
+        // many queues stays in memory: its copies would take far more of the disk than they free.
         guard memory.references(to: entry.record) <= Limits.spilledCopies else { return entry }
         guard let unsharedEntry = defragmentation.unshared(entry) else { return nil }
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
@@ -115,7 +116,7 @@ extension MessageStore {
         for name in names { name.write(to: &writer) }
     }
 
-    /// Journals that all ready messages of a queue have been purged.
+    /// Journals that all ready messages of a durable queue have been purged. Does nothing on a node without a disk.
     func journalPurge(of classic: ClassicQueue) {
         let queue: Queue = classic.queue
         guard journal.keepsBytes, queue.isDurable else { return }

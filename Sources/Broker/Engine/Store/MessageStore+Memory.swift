@@ -2,12 +2,18 @@ internal import WarrenJournal
 
 /// Copies messages into memory and out of it. A new record has one reference.
 extension MessageStore {
+    /// The publish number and the publisher of a record for which no confirm waits.
+    private static let noPublish: UInt64 = 0
+    private static let noPublisher: UInt64 = 0
+    /// The id of a large body that has not been given one yet.
+    private static let noBodyID: UInt64 = 0
+
     /// Allocates an in-memory record for a message that was read from the journal.
     func allocate(readBack publish: PublishRecord, at location: JournalLocation) -> RecordPosition {
         let record = memory.allocate(MessageRecord.memoryBytes + publish.message.count)
         let bytes = memory.bytes(of: record)
         MessageRecord.setLocation(location, of: bytes)
-        MessageRecord.setPublish(0, by: 0, of: bytes)
+        MessageRecord.setPublish(Self.noPublish, by: Self.noPublisher, of: bytes)
         if let start = publish.message.baseAddress {
             (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: publish.message.count)
         }
@@ -30,10 +36,10 @@ extension MessageStore {
                 key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: shape.isChunked))
         let bytes = memory.bytes(of: record)
         MessageRecord.setLocation(.none, of: bytes)
-        MessageRecord.setPublish(0, by: 0, of: bytes)
+        MessageRecord.setPublish(Self.noPublish, by: Self.noPublisher, of: bytes)
         (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
         if shape.isChunked {
-            MessageRecord.setBodyID(0, of: bytes, shape)
+            MessageRecord.setBodyID(Self.noBodyID, of: bytes, shape)
             for index in 0..<shape.chunkCount {
                 MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape)
             }
@@ -49,7 +55,7 @@ extension MessageStore {
         guard shape.isChunked else {
             return (target + shape.bodyOffset).copyMemory(from: source, byteCount: body.count)
         }
-        MessageRecord.setBodyID(0, of: target, shape)
+        MessageRecord.setBodyID(Self.noBodyID, of: target, shape)
         for index in 0..<shape.chunkCount {
             let size = MessageRecord.chunkBytes(index, of: body.count)
             let chunk = memory.allocate(size)
@@ -89,24 +95,24 @@ extension MessageStore {
         return UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
     }
 
-    /// Calls `body` with a message in one piece, in the format of the journal; nil if a part of a large body is not in
+    /// Calls `read` with a message in one piece, in the format of the journal; nil if a part of a large body is not in
     /// memory.
     @inline(__always)
     func withJournaledBytes<Result>(
-        of record: RecordPosition, _ body: (UnsafeRawBufferPointer) -> Result
+        of record: RecordPosition, _ read: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {
         let bytes = UnsafeRawPointer(memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
         guard shape.isChunked else {
-            return body(UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: shape.journaledBytes))
+            return read(UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: shape.journaledBytes))
         }
-        return withGatheredBytes(bytes, shape, body)
+        return withGatheredBytes(bytes, shape, read)
     }
 
-    /// Joins a chunked message into a temporary record without chunks, and calls `body` with that record in the format
+    /// Joins a chunked message into a temporary record without chunks, and calls `read` with that record in the format
     /// of the journal. Nil if a chunk is not in memory.
     private func withGatheredBytes<Result>(
-        _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
+        _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ read: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {
         let bodyStart = shape.bodyOffset
         var buffer = [UInt8](repeating: 0, count: bodyStart + shape.bodyBytes)
@@ -124,6 +130,6 @@ extension MessageStore {
             return true
         }
         guard isWhole else { return nil }
-        return buffer.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
+        return buffer.withUnsafeBytes { read(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
     }
 }

@@ -64,7 +64,7 @@ final class MessageStore {
     private var isFlushTimerSet = false
     private var isFlushDue = false
     /// The journal position just after the record that `journalStart` wrote.
-    @exclusivity(unchecked) private var startEnd = JournalPosition.zero
+    @exclusivity(unchecked) private var endOfStartRecord = JournalPosition.zero
 
     init(_ configuration: NodeConfiguration) {
         journal = Journal(storage: configuration.storage, segmentLimit: configuration.segmentBytes)
@@ -189,8 +189,11 @@ final class MessageStore {
     @inline(__always)
     func forget(_ entry: QueueEntry) {
         if entry.isJournaled { unkeep(entry) }
+        // A cold message has no record in memory.
         guard !entry.isCold else { return }
-        MessageRecord.setPublish(0, by: 0, of: memory.bytes(of: entry.record))
+        let noPublish: UInt64 = 0
+        let noPublisher: UInt64 = 0
+        MessageRecord.setPublish(noPublish, by: noPublisher, of: memory.bytes(of: entry.record))
         release(entry.record)
     }
 
@@ -221,6 +224,7 @@ final class MessageStore {
         guard !queues.isEmpty else { return }
         var writer = append(.stopped, byteCount: queues.count * MessageName.byteCount)
         for classic in queues {
+            // The messages up to `markedUpTo` may have been delivered before the last start, or by an earlier leader.
             let lastDelivered = max(classic.deliveredUpTo, classic.markedUpTo)
             MessageName(queue: classic.queue.id, sequence: lastDelivered).write(to: &writer)
         }
@@ -230,20 +234,21 @@ final class MessageStore {
     /// delivery would make that record incorrect.
     func journalStart() {
         _ = append(.stopped, byteCount: 0)
-        startEnd = journal.appended
+        endOfStartRecord = journal.appended
         isFlushDue = true
     }
 
     /// Whether the record that `journalStart` wrote is on disk; true if it wrote none. Nothing may be delivered before
     /// that, because a crash would then look like a clean shutdown.
-    var isStartDurable: Bool { journal.durable >= startEnd }
+    var isStartDurable: Bool { journal.durable >= endOfStartRecord }
 
     // MARK: Commits
 
     /// Begins a commit that takes several steps, and returns its number. Recovery ignores its records unless
     /// `closeCommit` has followed. A single-step commit needs no number, because a batch is written atomically.
     func openCommit() -> UInt64 {
-        // The journal's position only grows, so the number is unique even across restarts.
+        // The journal's position only grows, so the number is unique even across restarts. Adding 1 tells apart commits
+        // that begin at the same position.
         lastCommit = max(lastCommit + 1, journal.appended.rawValue)
         openCommits += 1
         return lastCommit
@@ -282,6 +287,7 @@ final class MessageStore {
     func confirmWhenDurable(_ channel: Channel, publish number: UInt64) {
         if let run = openRun, run.channel === channel, run.last + 1 == number {
             run.last = number
+            // The open run is always the last waiter.
             waiters[waiters.count - 1].position = journal.appended
         } else {
             let run = ConfirmRun(number, of: channel)
@@ -339,7 +345,8 @@ final class MessageStore {
     private func write() {
         isFlushDue = false
         guard let (storage, batch) = journal.beginFlush() else { return }
-        // The records of the open run of confirms are in this batch, so later publishes must start a new run.
+        // The open run of confirms, if any, is the last waiter. If its records are in this batch, later publishes must
+        // start a new run.
         if let lastWaiter = waiters.last, lastWaiter.position <= journal.written { openRun = nil }
         // Retain the node until the write completes. A weak reference would slow down all reference counting on the
         // node.

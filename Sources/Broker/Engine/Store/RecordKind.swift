@@ -91,7 +91,7 @@ struct PublishRecord {
     private let wallExpiry: UInt64
     let nameCount: Int
     /// The size of one queue's row in `nameTable`: a `MessageName`, followed by an expiry if each queue has its own.
-    private let nameBytes: Int
+    private let rowBytes: Int
     let shape: MessageRecord.Shape
     /// The message as in `MessageRecord`, without the fields that exist only in memory.
     let message: UnsafeRawBufferPointer
@@ -105,17 +105,17 @@ struct PublishRecord {
         else { return nil }
         let queueCount = Int(countAndFlag) & ~Self.ownExpiries
         let hasOwnExpiries = countAndFlag != queueCount
-        let nameBytes = MessageName.byteCount + (hasOwnExpiries ? MemoryLayout<UInt64>.size : 0)
-        guard queueCount > 0, let nameTable = reader.bytes(queueCount * nameBytes), reader.remaining == messageBytes,
+        let rowBytes = MessageName.byteCount + (hasOwnExpiries ? MemoryLayout<UInt64>.size : 0)
+        guard queueCount > 0, let nameTable = reader.bytes(queueCount * rowBytes), reader.remaining == messageBytes,
             let shape = MessageRecord.shape(journaled: reader.rest)
         else { return nil }
         for index in 0..<queueCount {
-            var row = ByteReader(nameTable, at: index * nameBytes)
+            var row = ByteReader(nameTable, at: index * rowBytes)
             if MessageName(from: &row) == nil { return nil }
         }
         self.wallExpiry = wallExpiry
         nameCount = queueCount
-        self.nameBytes = nameBytes
+        self.rowBytes = rowBytes
         self.shape = shape
         message = reader.rest
         self.nameTable = nameTable
@@ -142,7 +142,7 @@ struct PublishRecord {
 
     /// The queue id and sequence in row `index` of the record's list of queues. The obsolete `deliveredBit` is cleared.
     func name(_ index: Int) -> MessageName {
-        var row = ByteReader(nameTable, at: index * nameBytes)
+        var row = ByteReader(nameTable, at: index * rowBytes)
         // `init` has checked that all names are there.
         let name = MessageName(from: &row) ?? MessageName(queue: 0, sequence: 0)
         return MessageName(queue: name.queue, sequence: name.sequence & ~MessageName.deliveredBit)
@@ -150,9 +150,11 @@ struct PublishRecord {
 
     /// When the message expires in one of the queues: nanoseconds since 1970, or `QueueEntry.never`.
     func expiry(_ index: Int) -> UInt64 {
-        let hasOwnExpiries = nameBytes > MessageName.byteCount
+        let hasOwnExpiries = rowBytes > MessageName.byteCount
         guard hasOwnExpiries else { return wallExpiry }
-        return nameTable.dropFirst(index * nameBytes + MessageName.byteCount).firstNumber ?? wallExpiry
+        // In the queue's row, the expiry follows the name.
+        let expiryOffset = index * rowBytes + MessageName.byteCount
+        return nameTable.dropFirst(expiryOffset).firstNumber ?? wallExpiry
     }
 
     /// The id of the body. It is meaningful only if `shape.isChunked`, because otherwise these are the body's first

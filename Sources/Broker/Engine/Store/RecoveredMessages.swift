@@ -70,14 +70,14 @@ final class RecoveredMessages {
 
     /// Marks all messages in a range of sequence numbers as settled, and returns the entries that this affects.
     func end(_ range: ClosedRange<UInt64>) -> [QueueEntry] {
-        let endArrival = QueueEntry.arrival(of: range.upperBound)
-        lastArrival = max(lastArrival, endArrival)
+        let lastArrivalInRange = QueueEntry.arrival(of: range.upperBound)
+        lastArrival = max(lastArrival, lastArrivalInRange)
         endedRanges.append(range)
-        endedUpTo = max(endedUpTo, endArrival)
+        endedUpTo = max(endedUpTo, lastArrivalInRange)
         // order-free: the result is sorted below.
         var sequences = outOfOrderEntries.keys.filter(range.contains)
         var index = firstRingIndex(from: range.lowerBound)
-        while index < entries.count, entries[index].arrival <= endArrival {
+        while index < entries.count, entries[index].arrival <= lastArrivalInRange {
             let entry = entries[index]
             if entry.flags & Self.ended == 0, range.contains(entry.sequence) { sequences.append(entry.sequence) }
             index += 1
@@ -88,19 +88,19 @@ final class RecoveredMessages {
     /// Removes all entries, and calls `visit` for those that have not ended. The ring and the out-of-order entries are
     /// merged, so that the calls are in order of arrival.
     func removeRemaining(_ visit: (QueueEntry) -> Void) {
-        let sortedEntries = outOfOrderEntries.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }
-        var sortedOutOfOrder = sortedEntries[...]
+        let allOutOfOrder = outOfOrderEntries.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }
+        var unvisitedOutOfOrder = allOutOfOrder[...]
         outOfOrderEntries = [:]
         while !entries.isEmpty {
             let entry = entries.first
             entries.removeFirst()
-            while let outOfOrderEntry = sortedOutOfOrder.first, outOfOrderEntry.arrival < entry.arrival {
-                sortedOutOfOrder.removeFirst()
+            while let outOfOrderEntry = unvisitedOutOfOrder.first, outOfOrderEntry.arrival < entry.arrival {
+                unvisitedOutOfOrder.removeFirst()
                 visit(outOfOrderEntry)
             }
             if entry.flags & Self.ended == 0 { visit(entry) }
         }
-        for outOfOrderEntry in sortedOutOfOrder { visit(outOfOrderEntry) }
+        for outOfOrderEntry in unvisitedOutOfOrder { visit(outOfOrderEntry) }
     }
 
     /// The index in `entries` of the message with this sequence number, whether or not it has ended; nil if it is not

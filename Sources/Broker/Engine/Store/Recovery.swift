@@ -53,6 +53,7 @@ private final class Recovery {
     func run(
         salvages: Bool, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
     ) throws(StorageError) -> RecoverySummary {
+        // Quorum queues that the replay declares must not join their Raft groups before all records have been read.
         node.storedGroups.isHeld = true
         let journal = try read(apply)
         // Drop the extra references that kept large bodies alive while the journal was being read.
@@ -86,7 +87,8 @@ private final class Recovery {
         node.storedGroups = groups
     }
 
-    /// Cancels the record of a clean shutdown, if there is one, and takes from it how far each queue had delivered.
+    /// If the last shutdown was clean, journals this start, which cancels the record of that shutdown. Takes from that
+    /// record how far each queue had delivered.
     private func applyCleanStop(of journal: RecoveredJournal) {
         if !cleanStopMarks.isEmpty { store.journalStart() }
         // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
@@ -113,23 +115,23 @@ private final class Recovery {
         }
         switch kind {
         case .transactionPublish, .transactionSettle:
-            guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
+            guard let transaction = record.payload.firstNumber else { return summary.unreadable += 1 }
             let payloadAfterNumber = record.payload.dropFirst(MemoryLayout<UInt64>.size)
-            uncommitted[number, default: []].append(
+            uncommitted[transaction, default: []].append(
                 Uncommitted(
                     kind: kind == .transactionPublish ? .publish : .settle, bytes: Array(payloadAfterNumber),
                     location: record.location))
         case .committed:
-            guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
-            for record in uncommitted.removeValue(forKey: number) ?? [] {
-                record.bytes.withUnsafeBytes { apply(record.kind, $0, record.location) }
+            guard let transaction = record.payload.firstNumber else { return summary.unreadable += 1 }
+            for step in uncommitted.removeValue(forKey: transaction) ?? [] {
+                step.bytes.withUnsafeBytes { apply(step.kind, $0, step.location) }
             }
         default: apply(kind, record.payload, record.location)
         }
     }
 
-    /// Replays a record that takes effect now. Each `apply…` function returns false if its payload is malformed, and
-    /// the record is then counted as unreadable.
+    /// Replays a record that does not wait for a commit. Each `apply…` function returns false if its payload is
+    /// malformed, and the record is then counted as unreadable.
     private func apply(
         _ kind: RecordKind, _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) {
@@ -165,6 +167,7 @@ private final class Recovery {
         for index in 0..<publish.nameCount {
             let name = publish.name(index)
             let messages = self.messages(of: name.queue)
+            // Skip a queue that already has the message, or in which it has ended.
             guard messages.expects(name.sequence) else { continue }
             let expiry = store.expiry(ofWall: publish.expiry(index))
             // Journaled messages are persistent. The flag makes mirrors journal them too.
@@ -193,7 +196,8 @@ private final class Recovery {
     private func allocate(
         chunked publish: PublishRecord, at location: JournalLocation
     ) -> RecordPosition? {
-        guard let id = publish.bodyID, id != 0 else { return nil }
+        let noBodyID: UInt64 = 0
+        guard let id = publish.bodyID, id != noBodyID else { return nil }
         let existingRecord = store.bodies[id]
         // Compaction may have journaled the same message a second time.
         if let existingRecord, isCopy(publish, of: existingRecord) {
@@ -224,7 +228,9 @@ private final class Recovery {
                 key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: true))
         let bytes = store.memory.bytes(of: record)
         MessageRecord.setLocation(location, of: bytes)
+        // No publisher waits for the confirm of a recovered message.
         MessageRecord.setPublish(0, by: 0, of: bytes)
+        // The journaled bytes go after the fields that exist only in memory.
         if let start = message.baseAddress {
             (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
         }
@@ -324,6 +330,7 @@ private final class Recovery {
             return false
         }
         #if PLANTED_FAULTS
+            // This deliberate fault treats a valid record with index 0 as unreadable.
             if node.plantedFault == .unreadableFirstIndex, index == 0 { unreadableChanges += 1 }
         #endif
         // `apply` sets the topology's index to that of the record. A rewrite journals queues under their original,
@@ -362,6 +369,7 @@ private final class Recovery {
         // since.
         if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
         if node.storedGroups.isSalvaged {
+            // Announce this start again, now telling the other nodes that this one has lost data.
             cluster.metadata.hasLostData = true
             cluster.metadata.catchUp()
         }
@@ -376,8 +384,8 @@ private final class Recovery {
             // Treat the metadata as lost if the journal is damaged. The damaged part may hold a vote, and without it
             // the member could vote twice in a term (Raft figure 2).
             if node.storedGroups.isSalvaged { throw GroupUnreadable("a part of it may be gone") }
-            // The journal is intact now, but an earlier start may have found damage and not yet marked the members of
-            // the other groups as lost.
+            // The journal is intact now, but an earlier start may have found damage and ended before it marked this
+            // node's members of the quorum queues as lost. Their records then still count as salvaged.
             node.storedGroups.isSalvaged = stored.areOthersLost
             try cluster.metadata.restart(stored)
         } catch {

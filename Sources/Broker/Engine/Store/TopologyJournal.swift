@@ -50,6 +50,7 @@ final class TopologyJournal {
         for host in store.node.topology.virtualHosts.values where !host.deletedExchanges.isEmpty {
             let deletedNames = host.deletedExchanges
             host.deletedExchanges = []
+            // A journal that stores nothing needs no records, but the list must still be emptied.
             guard store.journal.keepsBytes else { continue }
             // Skip exchanges that have been declared again since.
             for name in deletedNames where host.exchanges[name] == nil {
@@ -65,6 +66,7 @@ final class TopologyJournal {
     func beginRewrite() {
         guard rewrite == nil else { return }
         rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
+        // The node runs the task again and again, until `continueRewrite` returns true.
         store.node.scheduleTask(
             .control { [self] node in continueRewrite(atMost: node.sliceLimit(Limits.listedPerSlice)) })
         store.node.wakeUnlessTicking()

@@ -5,6 +5,7 @@ extension Node {
     /// Whether a change affects durable objects and must be journaled. Declaring an object that exists, or deleting one
     /// that does not, needs no record. So call this before the change is applied.
     func needsJournaling(_ change: TopologyChange) -> Bool {
+        // The journal of a node without durability stores nothing.
         guard store.journal.keepsBytes else { return false }
         func host(_ name: String) -> VirtualHost? { topology.virtualHosts[name] }
         func isDurable(_ binding: Binding, of exchange: String, in vhost: String) -> Bool {
@@ -31,6 +32,7 @@ extension Node {
             return host.policies[policy.name] != policy
         case .clearPolicy(let vhost, let policy): return host(vhost)?.policies[policy] != nil
         case .setSetting, .clearSetting: return true
+        // This only announces that an import is running or is over, and changes no object.
         case .importing: return false
         }
     }

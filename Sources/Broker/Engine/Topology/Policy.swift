@@ -40,14 +40,16 @@ struct Policy: Hashable, Sendable {
     ]
 
     /// The version of this policy that is least likely to lose messages. It is used when `others` have a higher
-    /// priority but their patterns could not be evaluated. The result omits the `lossySettings`. Each of the
-    /// `protectiveGroups` that this policy does not turn on is copied from the first of `others` that does.
+    /// priority but their patterns could not be evaluated.
+    ///
+    /// The result omits the `lossySettings`. If this policy lacks one of the `protectiveGroups`, the result takes that
+    /// group from the first of `others` that has it.
     func safestVersion(undecided others: [Policy]) -> Policy {
         var pairs = definition.pairs.filter { !Self.lossySettings.contains($0.name) }
         for group in Self.protectiveGroups {
-            let mainSetting = group[0]
-            guard definition[mainSetting] == nil else { continue }
-            guard let donor = others.first(where: { $0.definition[mainSetting] != nil }) else { continue }
+            let enablingSetting = group[0]
+            guard definition[enablingSetting] == nil else { continue }
+            guard let donor = others.first(where: { $0.definition[enablingSetting] != nil }) else { continue }
             pairs.removeAll { group.contains($0.name) }
             pairs += donor.definition.pairs.filter { group.contains($0.name) }
         }
@@ -84,6 +86,8 @@ struct Policies {
     /// Logs the ``Policy/doubt`` of an exchange's policy. It is called during the lookup, because exchanges look up
     /// their policies lazily.
     var reportDoubt: (_ exchange: String, _ cause: String) -> Void = { _, _ in }
+    /// The vhost name for the policies that are passed to a ranking, which ignores it.
+    private static let anyVhost = ""
     private var ranking = PolicyRanking<Policy>(.rabbitMQ3)
     private var operatorRanking = PolicyRanking<Policy>(.rabbitMQ3)
 
@@ -95,7 +99,7 @@ struct Policies {
         _ = clear(policy.name)
         sorted.append(policy)
         sorted.sort { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
-        ranking.insert(policy, as: PolicyInfo(policy, in: ""))
+        ranking.insert(policy, as: PolicyInfo(policy, in: Self.anyVhost))
         version += 1
         return true
     }
@@ -113,7 +117,7 @@ struct Policies {
     mutating func setOperator(_ policy: Policy?, named name: String) -> Bool {
         guard operatorRanking[name] != policy else { return false }
         operatorRanking.remove(name)
-        if let policy { operatorRanking.insert(policy, as: PolicyInfo(policy, in: "")) }
+        if let policy { operatorRanking.insert(policy, as: PolicyInfo(policy, in: Self.anyVhost)) }
         version += 1
         return true
     }
@@ -127,10 +131,12 @@ struct Policies {
     func effective(for name: String, _ subject: PolicySubject) -> (policy: Policy?, steps: Int) {
         var steps = 0
         var doubt: String?
+        // Besides choosing a policy, this adds its work to `steps` and records the first `doubt`.
         func bestPolicy(of ranking: PolicyRanking<Policy>) -> Policy? {
             // Operator policies have a budget of their own, which other policies cannot use up.
             var budget = Pattern.Budget(steps: Limits.policyStepsPerName)
             let (winner, undecided) = ranking.choose(for: name, subject, budget: &budget)
+            // Each policy counts as one step, on top of the steps that matching its pattern took.
             steps += ranking.count + budget.spent
             guard let (policy, cause) = undecided.first else { return winner }
             doubt = doubt ?? "policy '\(policy.name)': \(cause)"
@@ -156,13 +162,13 @@ struct PolicyChoice {
 
     func isCurrent(in policies: Policies) -> Bool { cachedResult?.version == policies.version }
 
-    /// The policy that applies to the named object. It is looked up again only if the policies have changed. If the
-    /// lookup for an exchange meets a pattern that cannot be evaluated, that is logged.
+    /// The policy that applies to the named object. It is looked up again only if the policies have changed.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
         if let cachedResult, cachedResult.version == policies.version { return cachedResult.policy }
         let (policy, steps) = policies.effective(for: name, subject)
         cachedResult = (policies.version, policy)
         self.steps = steps
+        // Log a pattern that could not be evaluated. A queue does that itself, when it applies its policy.
         if subject == .exchange, let doubt = policy?.doubt { policies.reportDoubt(name, doubt) }
         return policy
     }

@@ -49,6 +49,7 @@ enum QueueArguments {
         if isQuorum { try QuorumSettings.check(reader) }
         let allArgumentsReader = ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost)
         try allArgumentsReader.refuse(foreignNames, isQuorum: isQuorum)
+        // A quorum queue must also be durable, and neither exclusive nor auto-delete.
         if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 

@@ -159,8 +159,8 @@ struct Router {
     private mutating func adopt(version newVersion: UInt64) {
         if version != newVersion {
             version = newVersion
-            // Drop the stale routes if they refer to many queues, because they retain queues that may have been
-            // deleted.
+            // Drop the stale routes if they refer to more than one queue per slot on average, because they retain
+            // queues that may have been deleted.
             if referenceCount > Self.slots { emptyCache() }
         }
     }
@@ -189,7 +189,8 @@ struct Router {
     }
 
     /// The index in `recentRoutes` for a key. The hash multiplies by large odd constants, first 8 bytes at a time and
-    /// then byte by byte. It spreads names well enough and, unlike `Hasher`, is the same in every process.
+    /// then byte by byte. The shifts fold its high bits into the low ones, which choose the slot. It spreads names well
+    /// enough and, unlike `Hasher`, is the same in every process.
     private static func slot(of key: UnsafeRawBufferPointer) -> Int {
         var hash: UInt64 = 0x9E37_79B9_7F4A_7C15 ^ UInt64(key.count)
         var index = 0

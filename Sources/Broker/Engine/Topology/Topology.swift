@@ -117,7 +117,7 @@ struct Topology {
     /// Forgets a connection's exclusive queues and returns their ids.
     mutating func removeOwner(_ owner: ConnectionID) -> [UInt64] { exclusiveQueues.removeValue(forKey: owner) ?? [] }
 
-    /// Marks a queue as deleted. It is retained in `retired` while deliveries or consumers refer to it.
+    /// Marks a queue as deleted. It is kept alive while deliveries or consumers refer to it.
     mutating func remove(_ queue: Queue) {
         queue.isDeleted = true
         queuesByID[queue.id] = nil

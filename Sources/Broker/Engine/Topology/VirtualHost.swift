@@ -43,9 +43,9 @@ final class VirtualHost {
     /// deleted.
     var routed: UInt64 {
         // order-free: a sum is the same in any order.
-        exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }
+        exchanges.values.reduce(routedByDeletedExchanges) { $0 &+ $1.counters.publishOut }
     }
-    private var routedByDeleted: UInt64 = 0
+    private var routedByDeletedExchanges: UInt64 = 0
 
     // MARK: Bindings
 
@@ -81,9 +81,10 @@ final class VirtualHost {
         // A list instead of recursion: clients can make chains long enough to overflow the stack.
         var pending = [exchange]
         while let exchange = pending.popLast() {
+            // Skip an exchange that has been removed already.
             guard exchanges[exchange.name] === exchange else { continue }
             exchanges[exchange.name] = nil
-            routedByDeleted &+= exchange.counters.publishOut
+            routedByDeletedExchanges &+= exchange.counters.publishOut
             if exchange.settings.isDurable { deletedExchanges.append(exchange.name) }
             forgetBindings(from: exchange)
             pending += unbindAll(from: .exchange(exchange.name))

@@ -32,7 +32,8 @@ extension Channel {
             for queue in publish.queues where !queue.isLocal {
                 manifestBytes += OutboxManifest.itemBytes + OutboxManifest.queueBytes
                 guard queue.settings.isQuorum else { continue }
-                let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
+                let bytesBeforeBody = node.store.shape(of: record).bodyOffset
+                let size = bytesBeforeBody + publish.message.bodyBytes
                 let queueBytes = bytesByQuorumQueue[ObjectIdentifier(queue), default: 0] + size
                 bytesByQuorumQueue[ObjectIdentifier(queue)] = queueBytes
                 if queueBytes > Limits.quorumTransactionBytes { throw transactionTooLarge(for: queue) }

@@ -21,12 +21,14 @@ struct OutboxManifest {
     /// The size in bytes of an entry without its target queues. Each target queue adds `queueBytes`.
     static let itemBytes = 24
     static let queueBytes = 8
+    /// The stored lifetime of a message that has none.
+    private static let noLifetime = UInt64.max
 
     private(set) var bytes: [UInt8] = []
 
     mutating func add(_ message: OutboxMessage) {
         bytes.appendNumber(message.sequence)
-        bytes.appendNumber(message.lifetime ?? .max)
+        bytes.appendNumber(message.lifetime ?? Self.noLifetime)
         bytes.appendNumber(OutboxFlags(isPersistent: message.isPersistent, isDeadLetter: message.isDeadLetter).rawValue)
         bytes.appendNumber(UInt32(clamping: message.targets.count))
         for target in message.targets { bytes.appendNumber(target) }
@@ -36,7 +38,8 @@ struct OutboxManifest {
     mutating func settle(_ name: PreparedName, _ how: QuorumSettlement) {
         name.append(to: &bytes)
         bytes.appendNumber(OutboxFlags(settlement: how).rawValue)
-        bytes.appendNumber(UInt32(0))
+        let targetCount: UInt32 = 0
+        bytes.appendNumber(targetCount)
     }
 
     /// Reads the entries in order; nil if the bytes are malformed.
@@ -52,10 +55,11 @@ struct OutboxManifest {
                 items.append(.settlement(PreparedName(incarnation: sequence, number: lifetime), how))
                 continue
             }
-            guard reader.remaining / queueBytes >= targetCount else { return nil }
+            let maxTargetCount = reader.remaining / queueBytes
+            guard maxTargetCount >= targetCount else { return nil }
             let targets = (0..<targetCount).compactMap { _ in reader.uint64() }
             let message = OutboxMessage(
-                sequence: sequence, lifetime: lifetime == .max ? nil : lifetime, isPersistent: flags.isPersistent,
+                sequence: sequence, lifetime: lifetime == noLifetime ? nil : lifetime, isPersistent: flags.isPersistent,
                 isDeadLetter: flags.isDeadLetter, targets: targets)
             items.append(.message(message))
         }

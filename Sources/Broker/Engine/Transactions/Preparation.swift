@@ -98,7 +98,7 @@ final class Preparation {
         guard pendingAnswers > 0 else { return }
         pendingAnswers -= 1
         if !isWhole { isRefused = true }
-        if pendingAnswers == 0 { resumeCommit(in: node) }
+        if pendingAnswers == 0 { scheduleEndOfTransaction(in: node) }
     }
 
     /// Abandons the commit if its channel ends before all queues have answered. Nothing has been written yet, and a
@@ -107,10 +107,10 @@ final class Preparation {
         guard pendingAnswers > 0 else { return }
         pendingAnswers = 0
         isRefused = true
-        resumeCommit(in: node)
+        scheduleEndOfTransaction(in: node)
     }
 
-    private func resumeCommit(in node: Node) {
+    private func scheduleEndOfTransaction(in node: Node) {
         if let end = end.take() { node.scheduleTask(.endTransaction(end)) }
     }
 

@@ -86,7 +86,7 @@ final class RollForward {
         }
     }
 
-    /// Creates an internal durable queue on this node, and adds it to the topology.
+    /// Creates an internal durable queue on this node, and adds it to the topology. It has only an id, no name.
     private func makeQueue(_ purpose: Purpose, of participant: Participant, in node: Node) -> ClassicQueue {
         let id = Self.id(purpose, of: participant)
         let queue = Queue(
@@ -99,9 +99,9 @@ final class RollForward {
     /// Writes the manifests of this tick's dead letters.
     func postDeadLetters() {
         guard !deadLettersPosted.isEmpty else { return }
-        let postedOutboxes = deadLettersPosted
+        let outboxesOwingManifests = deadLettersPosted
         deadLettersPosted = []
-        for outbox in postedOutboxes { outbox.postDeadLetters() }
+        for outbox in outboxesOwingManifests { outbox.postDeadLetters() }
     }
 
     // MARK: Recovery
@@ -111,8 +111,9 @@ final class RollForward {
     func restore(_ recovered: inout [UInt64: RecoveredMessages], in node: Node) {
         let internalQueueIDs = recovered.keys.filter { $0 & Self.idBit != 0 }.sorted()
         for id in internalQueueIDs {
+            let purposeBits = (id & ~Self.idBit) >> Self.purposeShift
             guard let messages = recovered.removeValue(forKey: id),
-                let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
+                let purpose = Purpose(rawValue: purposeBits)
             else { continue }
             let participant = Self.participant(ofQueue: id)
             // Looking up an inbox or an outbox creates its queues.
@@ -202,6 +203,9 @@ extension Node {
             store.journal.keepsBytes ? QueueEntry.flags(journaledIn: store.openSegment()) : QueueEntry.persistent
         queue.enqueue(
             record, bodyBytes: UInt32(clamping: bytes.count), flags: flags, expiry: QueueEntry.never)
-        if store.journal.keepsBytes { store.journal(record, in: [queue], durable: 1, expiry: QueueEntry.never) }
+        let durableQueueCount = 1
+        if store.journal.keepsBytes {
+            store.journal(record, in: [queue], durable: durableQueueCount, expiry: QueueEntry.never)
+        }
     }
 }

@@ -147,7 +147,8 @@ final class TransactionEnd: CommitWaiter {
         switch phase {
         case .new:
             phase = .preparing
-            if isCommit, channel != nil { preparation = Preparation(settlements, of: self, in: node) }
+            let isClientCommit = isCommit && channel != nil
+            if isClientCommit { preparation = Preparation(settlements, of: self, in: node) }
             return proceed(in: node)
         case .preparing:
             // The preparation schedules this task again when the last queue has answered.
@@ -216,7 +217,9 @@ final class TransactionEnd: CommitWaiter {
     /// Starts to apply the transaction, unless it must wait for an earlier commit or for the disk. Returns false if the
     /// task must be scheduled again.
     private func begin(in node: Node) -> Bool {
-        if let origin, isCommit, inbox == nil {
+        // This runs again after a wait for the disk, but a commit from another node enters its inbox only once.
+        let hasEnteredInbox = inbox != nil
+        if let origin, isCommit, !hasEnteredInbox {
             let inbox = node.rollForward.inbox(of: origin, in: node)
             // If another commit from that node is under way, the inbox schedules this one again afterwards.
             let mayBegin = inbox.enter(self)
@@ -269,17 +272,18 @@ final class TransactionEnd: CommitWaiter {
         fail(channel, "transaction not committed: a message that it settles has gone back to its queue", in: node)
     }
 
-    /// Drops the publishes of the transactions up to number `mark`, which this node has already applied.
+    /// Drops the publishes of the transactions up to `lastApplied`, which this node has already applied.
     ///
     /// A dead letter is not dropped if another node has since become the leader of its queue. It is passed on, because
     /// the new leader may lack it and no client would learn of the loss. Such a queue may get it twice.
-    private func skipApplied(upTo mark: UInt64, in node: Node) {
-        guard let lastAppliedMark = marks.last(where: { $0.transaction <= mark }) else { return }
+    private func skipApplied(upTo lastApplied: UInt64, in node: Node) {
+        guard let lastAppliedMark = marks.last(where: { $0.transaction <= lastApplied }) else { return }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetTransactions { return }
         #endif
+        let appliedCount = lastAppliedMark.publishes
         var deadLettersToPassOn: [Publish] = []
-        for var publish in publishes.prefix(lastAppliedMark.publishes) {
+        for var publish in publishes.prefix(appliedCount) {
             notePreviouslyChangedLeaders(of: publish)
             publish.queues.removeAll { $0.isLocal }
             if publish.route.kind == .deadLetter, !publish.queues.isEmpty {
@@ -288,7 +292,7 @@ final class TransactionEnd: CommitWaiter {
                 node.store.release(record)
             }
         }
-        publishes = deadLettersToPassOn + publishes.dropFirst(lastAppliedMark.publishes)
+        publishes = deadLettersToPassOn + publishes.dropFirst(appliedCount)
     }
 
     /// Makes the commit wait for the mirrors of a repeated publish, which may not have received it in the earlier
@@ -303,6 +307,7 @@ final class TransactionEnd: CommitWaiter {
     /// because it dead-letters a message.
     private func mayTakeSeveralTicks(in node: Node) -> Bool {
         var entryCount = settlements.count
+        // A publish that reaches no queue still counts as one, as it does in `applyPublishes`.
         for publish in publishes { entryCount += max(1, publish.queues.count) }
         return entryCount > node.sliceLimit(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
@@ -338,7 +343,7 @@ final class TransactionEnd: CommitWaiter {
         node.committing = nil
         switch progress {
         case .unfinished: return false
-        case .reading: return true
+        case .reading: return true  // The end of the read schedules this task again.
         case .whole:
             closeAndAwaitDisk(in: node)
             return true
@@ -415,6 +420,7 @@ final class TransactionEnd: CommitWaiter {
             willEnqueue(in: queue, bodyBytes: publish.message.bodyBytes)
         }
         node.publish(publish, from: .commit(self, channel))
+        // If the transaction may have been sent before, a consumer may already have received this message.
         if isRepeated { for queue in publish.queues { queue.classic?.markLastRedelivered() } }
     }
 
@@ -440,7 +446,7 @@ final class TransactionEnd: CommitWaiter {
         let queue = delivery.queue.takeUnretainedValue()
         guard let classic = queue.classic else { return nil }
         // Try again in the next tick if this tick's budget for dead letters is spent, or if the commit that published
-        // the message is not complete yet.
+        // the message is not complete yet. A node that is shutting down has no next tick.
         let mustWait = node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry)
         if mustWait, !node.isShuttingDown { return .unfinished }
         // A failed store can read nothing. Returning `.reading` without starting a read stops the commit for good.
@@ -464,7 +470,8 @@ final class TransactionEnd: CommitWaiter {
             // The channel may have ended meanwhile, and compaction may have moved the message.
             let currentEntry = self.entry(of: settlements[index].delivery, in: node)
             let isUnchanged = currentEntry.isCold && currentEntry.location == entry.location
-            if isUnchanged, let warmEntry = classic.warmed(currentEntry, from: fetch, 0) {
+            let indexInFetch = 0
+            if isUnchanged, let warmEntry = classic.warmed(currentEntry, from: fetch, indexInFetch) {
                 settlements[index].delivery.entry = warmEntry
                 if let channel = openChannel(in: node) { _ = channel.unacked.update(tag) { _ in warmEntry } }
             }
@@ -489,8 +496,10 @@ final class TransactionEnd: CommitWaiter {
     /// Call before the commit puts a message into a queue. If the commit takes several ticks, this marks the message as
     /// uncommitted in that queue.
     func willEnqueue(in queue: Queue, bodyBytes: Int) {
+        // Only a commit that takes several ticks has a number.
         guard let number, let classic = queue.classic else { return }
-        let isFirstMessage = classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
+        let nextArrival = classic.lastArrival + 1
+        let isFirstMessage = classic.openCommits.add(nextArrival, bodyBytes: bodyBytes, of: number)
         if isFirstMessage { filledQueues.append(queue) }
     }
 
@@ -505,8 +514,8 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// The index in `posts` of a participant's part, which is added if there is none. Dead letters go into separate
-    /// parts. They do not count towards the transaction's size limit, so they are split over several parts if they are
-    /// large.
+    /// parts, which are not awaited. They do not count towards the transaction's size limit, so they are split over
+    /// several parts if they are large.
     private func indexOfPost(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
         let existingIndex = posts.lastIndex {
             $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
@@ -521,7 +530,7 @@ final class TransactionEnd: CommitWaiter {
         guard isCommit else { return }
         addPreparedSettlementsToPosts(in: node)
         writePostsToOutboxes()
-        if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
+        if let inbox, let lastApplied = marks.last?.transaction { inbox.write(lastApplied, in: node) }
     }
 
     /// Journals each participant's manifest in its outbox, and counts the parts that the commit must wait for.
@@ -531,10 +540,12 @@ final class TransactionEnd: CommitWaiter {
             // because that would delay the node's next transactions. Report the commit to that node as incomplete
             // instead.
             let post = posts[index]
-            let isAwaited = post.isAwaited && origin == nil
-            posts[index].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
+            let isFromOtherNode = origin != nil
+            let waitsForPost = post.isAwaited && !isFromOtherNode
+            posts[index].number = post.outbox.post(post.manifest, of: self, isAwaited: waitsForPost)
+            // A transaction that may have been sent before is passed on as a repeat too.
             if isRepeated { post.outbox.repeatsUpTo = posts[index].number }
-            if isAwaited {
+            if waitsForPost {
                 pendingParts += 1
             } else if post.isAwaited {
                 isIncomplete = true
@@ -609,7 +620,8 @@ final class TransactionEnd: CommitWaiter {
         let (delivery, settlement) = pending
         let queue = delivery.queue.takeUnretainedValue()
         guard let channel else {
-            // The client's channel has ended, so use the relay channels that `keep` held open for this purpose.
+            // The client's channel has ended, so use the relay channels that `keep` held open for this purpose. Each
+            // ignores a delivery that did not come through it.
             for (relay, relayChannel) in keptChannels { _ = relay.settle(delivery, settlement, on: relayChannel) }
             return node.settle(delivery.entry, of: queue, settlement)
         }
@@ -617,6 +629,7 @@ final class TransactionEnd: CommitWaiter {
         // A quorum queue gets acks and discards through its outbox, so only credit and counters are updated here.
         let isSentByOutbox = Preparation.finalSettlement(settlement, of: delivery) != nil
         if isSentByOutbox { return channel.finishSettlement(settlement, of: heldDelivery) }
+        // Note the queue for `commitForwardedSettlements`.
         if !queue.isLocal, !forwardedTo.contains(where: { $0 === queue }) { forwardedTo.append(queue) }
         channel.apply(settlement, to: heldDelivery)
     }
@@ -633,6 +646,7 @@ final class TransactionEnd: CommitWaiter {
     private func answerIfDone(in node: Node) {
         guard phase == .awaitingParts, pendingParts == 0 else { return }
         phase = .over
+        // A commit that the node itself made has no client, and reports to its callback instead.
         if let ended { return ended(!isIncomplete) }
         guard let channel = waitingChannel(in: node) else { return }
         guard !isIncomplete else { return fail(channel, "partial tx completion", in: node) }

@@ -49,7 +49,8 @@ extension TransactionOutbox {
         // If the entry is missing, the message was transient and was lost in a restart.
         guard let entry = messages.entry(message.sequence) else { return true }
         guard !entry.isCold else {
-            readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
+            let messageIndex = messages.ready.firstPlace(from: message.sequence) { $0.sequence }
+            readBack(messages, from: messageIndex)
             return false
         }
         // One message on a relay can name only so many queues, so a message with more targets is sent several times.
@@ -132,7 +133,8 @@ extension TransactionOutbox {
         for case .message(let message, _) in steps {
             guard let entry = messages.entry(message.sequence) else { continue }
             guard !entry.isCold else {
-                readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
+                let messageIndex = messages.ready.firstPlace(from: message.sequence) { $0.sequence }
+                readBack(messages, from: messageIndex)
                 // Collect the steps again afterwards, because a message's full size is known only when it is in memory.
                 gatherAgain()
                 return false
@@ -144,11 +146,13 @@ extension TransactionOutbox {
 
     /// Starts reading a message's chunks from disk if they are not in memory. Returns true if none is missing.
     private func loadChunks(of entry: QueueEntry) -> Bool {
-        // A small body has no chunks.
-        guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
+        // The entry's flag covers only chunks in the journal, but a large body is kept in chunks in memory too.
+        let hasChunkedBody = entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes
+        guard hasChunkedBody else { return true }
         var hasAllChunks = true
         let shape = node.store.shape(of: entry.record)
         for index in 0..<shape.chunkCount {
+            // If the chunk must be read from disk, the closure resumes sending afterwards.
             let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] node in
                 node.rollForward.schedule(self)
             }

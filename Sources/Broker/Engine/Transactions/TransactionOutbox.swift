@@ -265,8 +265,8 @@ final class TransactionOutbox: CommitWaiter {
     private func abortUncommitted() {
         guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
         let firstUnsentIndex = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
-        let hasSentAllRestored =
-            firstUnsentIndex == manifests.ready.count || manifests.ready[firstUnsentIndex].sequence > lastRestored
+        let hasSentAll = firstUnsentIndex == manifests.ready.count
+        let hasSentAllRestored = hasSentAll || manifests.ready[firstUnsentIndex].sequence > lastRestored
         guard hasSentAllRestored else { return }
         for name in inDoubt { node.quorum.queue(id)?.addCommand { $0.abort(name) } }
         inDoubt = []
@@ -301,6 +301,7 @@ final class TransactionOutbox: CommitWaiter {
     /// because the old home may never return. Their clients are told that the commits may be incomplete. If the home
     /// does return, it passes the messages on.
     func stopWaiting(for home: UInt32) {
+        // Check again only if the topology, which names the leaders, has changed, or a transaction has been posted.
         guard checkedVersion != node.topology.version else { return }
         checkedVersion = node.topology.version
         var abandonedCommits: [TransactionEnd] = []
@@ -373,7 +374,7 @@ final class TransactionOutbox: CommitWaiter {
     /// records the last transaction number.
     private func removeStoredManifests() {
         while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= lastStored {
-            // Stop if one of this transaction's messages is still here. Their sequences are below the manifest's.
+            // Stop if a message that is no newer than this manifest is still here: it may be of this transaction.
             if let oldestMessage = messages.firstEntry, oldestMessage.sequence <= manifest.sequence { return }
             dropFirst(of: manifests)
         }

@@ -13,7 +13,7 @@ package final class ClusterDirectory: Sendable {
     private let lock: Int32
     /// Whether every node has had a journal at some time. This stays false if the cluster's first start was
     /// interrupted.
-    private let hasBegun: Mutex<Bool>
+    private let isFirstStartComplete: Mutex<Bool>
     /// `lost` names the nodes whose journals were missing when the directory was opened. `asked` names the nodes for
     /// which `hasLostJournal(of:)` has been called since.
     private let atOpening = Mutex<(lost: [String], asked: Set<String>)>(([], []))
@@ -27,7 +27,7 @@ package final class ClusterDirectory: Sendable {
         self.members = members
         let nodes = members.count
         let contents = try Self.contents(path)
-        hasBegun = Mutex(contents?.hasBegun ?? false)
+        isFirstStartComplete = Mutex(contents?.isFirstStartComplete ?? false)
         let storedNodeCount = contents?.nodes
         if let storedNodeCount, storedNodeCount != nodes {
             throw StorageError(
@@ -76,9 +76,9 @@ package final class ClusterDirectory: Sendable {
     /// this once all nodes are serving.
     /// - Throws: The system's error.
     package func markFirstStartComplete() throws(StorageError) {
-        guard !hasBegun.withLock({ $0 }), try nodesWithJournal().count == members.count else { return }
+        guard !isFirstStartComplete.withLock({ $0 }), try nodesWithJournal().count == members.count else { return }
         try SystemCall.replace(Self.fileName(path), with: "\(members.count)\n", in: path)
-        hasBegun.withLock { $0 = true }
+        isFirstStartComplete.withLock { $0 = true }
     }
 
     package func path(of node: String) -> String { path + "/" + node }
@@ -101,7 +101,7 @@ package final class ClusterDirectory: Sendable {
     /// Whether a node has no journal now, although most nodes have one. Always false until the cluster's first start is
     /// complete, because the node may never have had one.
     private func lacksJournal(_ node: String) throws(StorageError) -> Bool {
-        guard hasBegun.withLock({ $0 }) else { return false }
+        guard isFirstStartComplete.withLock({ $0 }) else { return false }
         let withJournal = try nodesWithJournal()
         let majorityHasJournal = 2 * withJournal.count > members.count
         return majorityHasJournal && !withJournal.contains(node)
@@ -117,7 +117,7 @@ package final class ClusterDirectory: Sendable {
 
     /// Throws if half of the nodes or more have lost their journals.
     private func checkMajorityHasJournals() throws(StorageError) {
-        guard hasBegun.withLock({ $0 }) else { return }
+        guard isFirstStartComplete.withLock({ $0 }) else { return }
         let withJournal = try nodesWithJournal()
         let majorityHasJournal = 2 * withJournal.count > members.count
         if majorityHasJournal { return }
@@ -132,7 +132,7 @@ package final class ClusterDirectory: Sendable {
 
     /// Reads the `cluster` file of a directory: the number of nodes, and whether every node has had a journal. Returns
     /// nil if there is no such file.
-    static func contents(_ path: String) throws(StorageError) -> (nodes: Int, hasBegun: Bool)? {
+    static func contents(_ path: String) throws(StorageError) -> (nodes: Int, isFirstStartComplete: Bool)? {
         let name = fileName(path)
         guard SystemCall.exists(name) else { return nil }
         let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
@@ -143,8 +143,9 @@ package final class ClusterDirectory: Sendable {
                 "\(name) does not hold the number of a cluster's nodes. Restore it, or choose another directory with --data."
             )
         }
+        // The marker stays in the file until `markFirstStartComplete` removes it.
         let hasMarker = fields.count > 1
-        return (nodes: count, hasBegun: !hasMarker)
+        return (nodes: count, isFirstStartComplete: !hasMarker)
     }
 
     /// Throws if the directory already holds the data of a single-node broker.

@@ -13,6 +13,7 @@ extension DataDirectory {
         var previousIncarnation: UInt64 = 0
         if SystemCall.exists(name) {
             let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
+            // Incarnations start at 1, and there must be room for the next one.
             guard let number = UInt64(text.filter { !$0.isWhitespace }), number > 0, number < .max else {
                 throw StorageError(
                     "\(name) does not hold the number of this node's starts. Restore \(path) from a copy, or choose another "

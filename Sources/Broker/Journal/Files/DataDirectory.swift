@@ -203,7 +203,7 @@ package final class DataDirectory: Sendable {
         }
         // A new journal begins at a random position, so that no client can forge a batch; see
         // `JournalReader.nextBatch`. Starting below 2^60 leaves ample room, as the reader accepts positions up to 2^62.
-        if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
+        if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<(1 << 60))) }
         for (name, readableBytes) in filesToTruncate { try truncateFile(name, to: readableBytes) }
         // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
         // recovered counts as durable from here on.
@@ -232,9 +232,10 @@ package final class DataDirectory: Sendable {
             } catch {
                 throw storageError(for: error)
             }
+            let hasWholeBatch = readableBytes > 0
             // If this segment has a whole batch, unreadable bytes in earlier segments were damage, not a torn end.
             // Damage is not truncated, so that the next start finds it too.
-            if readableBytes > 0 { tornFiles.removeAll() }
+            if hasWholeBatch { tornFiles.removeAll() }
             guard readableBytes < bytes.count else { continue }
             if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: readableBytes) }) {
                 preallocatedFiles.append((name, readableBytes))

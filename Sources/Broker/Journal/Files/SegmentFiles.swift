@@ -28,6 +28,7 @@ final class SegmentFiles: @unchecked Sendable {
         var bytes = [UInt8](repeating: 0, count: count)
         let file = try file(of: segment)
         defer { close(segment) }
+        // The closure would lose the error's type if it threw, so it passes the error out in this variable.
         var failure: StorageError?
         let bytesRead = bytes.withUnsafeMutableBytes { target -> Int in
             do throws(StorageError) {

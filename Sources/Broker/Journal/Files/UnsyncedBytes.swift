@@ -13,6 +13,8 @@ struct UnsyncedBytes {
     init(syncs: Bool) { self.syncs = syncs }
 
     /// Called before a batch is written to the range `bytes` of a segment. A batch at offset 0 begins a new segment.
+    ///
+    /// If the storage syncs every batch, only this one can be lost. Otherwise every new segment can be lost entirely.
     mutating func written(_ segment: UInt64, _ bytes: Range<Int>) {
         if syncs {
             unsyncedBatch = (segment, bytes)

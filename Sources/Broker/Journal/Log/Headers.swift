@@ -85,6 +85,7 @@ struct RecordHeader {
     func write(to record: UnsafeMutableRawPointer) {
         var writer = ByteWriter(record, count: Self.byteCount)
         writer.write(UInt32(truncatingIfNeeded: payloadBytes))
+        // The kind takes the lowest byte of the word, and the checksum the other three.
         writer.write(UInt32(kind) | checksum << 8)
     }
 }

@@ -120,9 +120,10 @@ public struct Journal {
         if keepsBytes {
             // The first batch of a segment adds that segment to the list.
             if offset == 0 { segmentSizes.append(SegmentSize(segment: segment, bytes: 0)) }
+            let batchStart = appended.rawValue - UInt64(batch.byteCount)
             batch.close(
                 segment: segment, offset: offset, sequence: sequence,
-                position: appended.rawValue - UInt64(batch.byteCount), durable: durable.rawValue)
+                position: batchStart, durable: durable.rawValue)
             sequence += 1
             flushByteCount = batch.byteCount
             offset += batch.byteCount

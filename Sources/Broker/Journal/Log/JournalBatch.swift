@@ -36,10 +36,10 @@ public final class JournalBatch: @unchecked Sendable {
 
     /// Adds a record and returns the memory for its payload, valid until the next record is added.
     @inline(__always)
-    func append(kind: UInt8, byteCount payload: Int) -> UnsafeMutableRawPointer {
-        let header = RecordHeader(payloadBytes: payload, kind: kind)
+    func append(kind: UInt8, byteCount payloadBytes: Int) -> UnsafeMutableRawPointer {
+        let header = RecordHeader(payloadBytes: payloadBytes, kind: kind)
         let size = header.recordBytes
-        if byteCount + size > capacity { grow(size) }
+        if byteCount + size > capacity { grow(toAppend: size) }
         let record = memory + byteCount
         // Zero the record's last 8 bytes, so that any padding after the payload is zero.
         (record + size - 8).storeBytes(of: 0, as: UInt64.self)
@@ -50,8 +50,8 @@ public final class JournalBatch: @unchecked Sendable {
     }
 
     @inline(never)
-    private func grow(_ size: Int) {
-        capacity = max(capacity * 2, byteCount + size)
+    private func grow(toAppend recordBytes: Int) {
+        capacity = max(capacity * 2, byteCount + recordBytes)
         let larger = UnsafeMutableRawPointer.allocate(byteCount: capacity, alignment: 8)
         larger.copyMemory(from: memory, byteCount: byteCount)
         memory.deallocate()

@@ -97,6 +97,7 @@ package final class JournalFetch: @unchecked Sendable {
         _ start: JournalLocation, _ count: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int
     ) throws(StorageError) -> Int {
+        // The closure would lose the error's type if it threw, so it passes the error out in this variable.
         var failure: StorageError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { target, filled in
             do throws(StorageError) {

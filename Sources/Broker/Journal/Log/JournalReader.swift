@@ -87,6 +87,9 @@ package struct JournalReader {
     private var highestDurable: UInt64 = 0
     private var isFirstBatch = true
 
+    /// The offset and the size of every batch are multiples of this number of bytes.
+    private static let batchAlignment = 8
+
     /// Creates a reader that throws on damage, or skips the damaged bytes if `salvages` is true.
     package init(salvages: Bool = false) { self.salvages = salvages }
 
@@ -120,6 +123,7 @@ package struct JournalReader {
                 expectedPosition = nil
                 break
             }
+            // A batch is written only once the earlier ones are durable, so these unreadable bytes are damage.
             guard salvages else { throw damage }
             recovered.damage.append(damage)
             offset = nextOffset
@@ -155,7 +159,7 @@ package struct JournalReader {
         }
         guard let header = BatchHeader(bytes, at: offset) else { return .unreadable(reason: "no batch begins here") }
         let size = header.batchBytes
-        guard size >= BatchHeader.byteCount, size % 8 == 0, size <= bytes.count - offset else {
+        guard size >= BatchHeader.byteCount, size % Self.batchAlignment == 0, size <= bytes.count - offset else {
             return .unreadable(reason: "a batch of \(size) bytes where there are \(bytes.count - offset)")
         }
         let batch = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + size])
@@ -198,6 +202,7 @@ package struct JournalReader {
         highestDurable = max(highestDurable, header.durable)
     }
 
+    /// Passes the records of the batch at `offset` to `visit`. Stops at a record that does not fit in the batch.
     private func visitRecords(
         of header: BatchHeader, at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64,
         _ visit: (JournalRecord) -> Void
@@ -217,8 +222,7 @@ package struct JournalReader {
     /// correct journal position. No client can know that position, because each journal begins at a random position.
     /// The check also avoids computing a checksum at the wrong offsets.
     private func nextBatch(after offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Int? {
-        // Batches begin at multiples of 8 bytes.
-        var candidateOffset = offset + 8
+        var candidateOffset = offset + Self.batchAlignment
         while candidateOffset + BatchHeader.byteCount <= bytes.count {
             let candidatePosition = expectedPosition.map { $0 &+ UInt64(candidateOffset - offset) }
             if let header = BatchHeader(bytes, at: candidateOffset) {
@@ -228,7 +232,7 @@ package struct JournalReader {
                     return candidateOffset
                 }
             }
-            candidateOffset += 8
+            candidateOffset += Self.batchAlignment
         }
         return nil
     }

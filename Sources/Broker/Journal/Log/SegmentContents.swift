@@ -31,6 +31,7 @@ package final class SegmentContents: @unchecked Sendable {
         } catch {
             failure = describe(error)
         }
+        // Damage that was skipped came before any error that ended the reading, so it is the first problem.
         if let damage = reader.recovered.damage.first { failure = describe(damage) }
     }
 

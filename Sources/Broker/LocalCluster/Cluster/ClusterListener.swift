@@ -51,7 +51,7 @@ final class ClusterListener {
     /// does nothing: `finishOpening` deals with any change.
     private func updatePort() {
         if let driver {
-            if !isOpen, !isOpening { open(driver) }
+            if !isOpen, !isOpening { startOpening(for: driver) }
         } else if let openChannel = channel {
             channel = nil
             openChannel.close(promise: nil)
@@ -59,13 +59,14 @@ final class ClusterListener {
         }
     }
 
-    private func open(_ driver: NodeDriver) {
+    /// Starts to open the port for `driver`. `finishOpening` receives the result on the event loop.
+    private func startOpening(for driver: NodeDriver) {
         isOpening = true
         let host = port.reserved.host
         let number = port.reserved.port
-        let listener = NIOLoopBound(self, eventLoop: eventLoop)
-        let boundChannel = AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver)
-        boundChannel.hop(to: eventLoop).whenComplete { result in listener.value.finishOpening(result, for: driver) }
+        let boundSelf = NIOLoopBound(self, eventLoop: eventLoop)
+        let opening = AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver)
+        opening.hop(to: eventLoop).whenComplete { result in boundSelf.value.finishOpening(result, for: driver) }
     }
 
     /// Called when an attempt to open the port for `openingDriver` has ended. A failed attempt is retried later.
@@ -84,8 +85,8 @@ final class ClusterListener {
         case .failure(let error):
             failure = ListenError(host: port.reserved.host, port: port.reserved.port, error)
             changed()
-            let listener = NIOLoopBound(self, eventLoop: eventLoop)
-            eventLoop.scheduleTask(in: Self.retryDelay) { listener.value.updatePort() }
+            let boundSelf = NIOLoopBound(self, eventLoop: eventLoop)
+            eventLoop.scheduleTask(in: Self.retryDelay) { boundSelf.value.updatePort() }
         }
     }
 }

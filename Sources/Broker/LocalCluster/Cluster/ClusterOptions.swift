@@ -60,11 +60,13 @@ struct LocalNodeSettings: @unchecked Sendable {
     let directory: ClusterDirectory
     let data: DataOptions
 
-    /// The template with the node's own name and seed. These stay the same when the node restarts.
+    /// The template with the node's own name and seed. These stay the same when the node restarts. Nodes are numbered
+    /// from 1.
     func configuration(of number: UInt32) -> NodeConfiguration {
         var configuration = template
         configuration.name = names[Int(number) - 1]
         configuration.seed = template.seed &+ UInt64(number)
+        // All nodes keep their journals in the cluster's directory, so they share its disk.
         configuration.nodesOnDisk = names.count
         return configuration
     }

@@ -155,7 +155,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     private func updateServingState(at node: Node) {
         let isServing = node.isServing
         let isInMinority = node.isInMinority
-        let before = view.withLock { $0 }
+        let before = state
         guard isServing != before.isServing || isInMinority != before.isInMinority else { return }
         if isServing != before.isServing { listen(for: isServing ? driver : nil) }
         update {

@@ -37,11 +37,14 @@ final class PeerInbox: Sendable {
     /// make memory grow without limit.
     static let maxLaneBytes = 64 << 20
 
+    /// The value of `Lane.opening` while the link is closed.
+    private static let noOpening: UInt64 = 0
+
     fileprivate struct Lane {
         var parcels: [Parcel] = []
         var byteCount = 0
-        /// The ID that the link got when it was last opened; 0 while it is closed.
-        var opening: UInt64 = 0
+        /// The ID that the link got when it was last opened; `noOpening` while it is closed.
+        var opening: UInt64 = PeerInbox.noOpening
         /// The injected delay of each parcel, in nanoseconds.
         var delay: UInt64 = 0
         /// When the last parcel is due. Later parcels must not overtake it when the delay shrinks.
@@ -71,8 +74,9 @@ final class PeerInbox: Sendable {
     func post(_ bytes: UnsafeRawBufferPointer, from sender: UInt32, opening: UInt64, now: UInt64) -> Outcome {
         let copy = Array(bytes)
         let (outcome, mustWake): (Outcome, Bool) = state.withLock { state in
+            // Nodes are numbered from 1.
             let lane = Int(sender) - 1
-            let isCurrentOpening = opening != 0 && state.lanes[lane].opening == opening
+            let isCurrentOpening = opening != Self.noOpening && state.lanes[lane].opening == opening
             guard isCurrentOpening else { return (.lost, false) }
             // Only the bytes that already wait are counted, so that a parcel larger than the limit can still be sent.
             guard state.lanes[lane].byteCount < Self.maxLaneBytes else { return (.full, false) }
@@ -120,11 +124,11 @@ final class PeerInbox: Sendable {
     /// down gracefully, if any. What it has sent is delivered before the other node is notified.
     static func close(_ one: LinkEnd, _ other: LinkEnd, stopped: UInt32? = nil) {
         change(one, other) { lane, peer in
-            let isOpen = lane.opening != 0
+            let isOpen = lane.opening != Self.noOpening
             guard isOpen else { return }
             let hasSenderStoppedGracefully = peer == stopped
             if hasSenderStoppedGracefully {
-                lane.opening = 0
+                lane.opening = Self.noOpening
                 lane.parcels.append(Parcel(from: peer, content: .stopped, due: 0))
             } else {
                 lane = Lane()
@@ -156,6 +160,7 @@ final class PeerInbox: Sendable {
         let (highNode, highInbox) = one.node < other.node ? other : one
         let (wakeLow, wakeHigh) = lowInbox.state.withLock { lowState in
             let wakeHigh = highInbox.state.withLock { highState in
+                // Nodes are numbered from 1.
                 body(&highState.lanes[Int(lowNode) - 1], lowNode)
                 body(&lowState.lanes[Int(highNode) - 1], highNode)
                 return highState.claimWakeUp()

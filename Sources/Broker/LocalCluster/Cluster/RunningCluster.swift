@@ -172,10 +172,12 @@ package final class RunningCluster: Sendable {
     /// minority.
     private func recordInTimeline(changeOf node: LocalNode, from before: LocalNode.View, to now: LocalNode.View) {
         if before.phase == .dead {
-            timeline.record(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
+            let isRestartByUser = hasStarted.withLock { $0 }
+            timeline.record(.nodeUp, node.name, isInjected: isRestartByUser, text: "started")
         }
         if now.isServing, !before.isServing {
             let isFirstTime = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
+            // An event without a text is shown as "is back in service".
             timeline.record(.nodeServing, node.name, text: isFirstTime ? "accepts clients" : "")
         }
         let hasStoppedServing = before.isServing && !now.isServing

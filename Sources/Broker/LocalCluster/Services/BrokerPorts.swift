@@ -33,6 +33,7 @@ package struct BrokerPorts: Sendable {
     package mutating func addTLS(nodes: Int, isOnly: Bool) {
         // RabbitMQ's TLS port, 5671, is just below its plain port, 5672. The nodes of a cluster count up from the first
         // port, so three nodes use 5669 to 5671 for TLS, to stay clear of the plain ports.
+        // Without plain ports, there is nothing to stay clear of, so they start at 5671.
         let distance = isOnly ? 1 : nodes
         func tlsPort(for plainPort: Int, below defaultPort: Int) -> Int {
             let wantsAnyFreePort = plainPort == 0

@@ -87,6 +87,7 @@ package final class EventLog: Sendable {
                 counts.unwrittenEvents += 1
                 return (startsInterval, false)
             }
+            // This is its first occurrence in the interval, so it has no repeats yet.
             counts.repeats[nodeEvent] = 0
             return (startsInterval, true)
         }

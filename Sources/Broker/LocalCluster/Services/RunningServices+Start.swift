@@ -31,8 +31,8 @@ extension RunningServices {
     /// Reserves the HTTP and HTTPS ports of all nodes, so that no other process can take a port while its node is down.
     private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [Reservation]
     {
-        try ports.management.map { firstNode in
-            (ports: try reservePorts(from: firstNode.port, options), isEncrypted: firstNode.isEncrypted)
+        try ports.management.map { firstPort, isEncrypted in
+            (ports: try reservePorts(from: firstPort, options), isEncrypted: isEncrypted)
         }
     }
 
@@ -42,6 +42,7 @@ extension RunningServices {
         _ management: ManagementSettings, trouble: @escaping @Sendable (String) -> Void
     ) async throws -> RunningServices {
         guard !reservations.isEmpty else { return RunningServices(cluster) }
+        // A reservation has one port for each node, in order. The cluster numbers its nodes from 1.
         let nodes = reservations.flatMap { ports, isEncrypted in
             ports.enumerated().map { index, port in
                 ClusterManagement.Node(

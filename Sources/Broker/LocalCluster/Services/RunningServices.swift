@@ -129,7 +129,7 @@ package struct RunningServices: Sendable {
         cluster.countClients(counts)
     }
 
-    /// Stops everything, the management API first.
+    /// Stops everything: the metrics listeners, then the management API, and the brokers last.
     package func stop() async throws {
         for listener in metrics { await listener.stop() }
         switch brokers {

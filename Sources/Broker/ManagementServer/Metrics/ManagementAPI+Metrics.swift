@@ -17,6 +17,7 @@ extension ManagementAPI {
         let vhosts = request.values(of: "vhost")
         var text = try await self.text(
             of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts.map(\.exact))))
+        // The cluster's metrics cover every virtual host, including those that the user may not access.
         try await unrestricted.addClusterMetrics(families, to: &text)
         return text.reply
     }

@@ -10,7 +10,7 @@ extension RaftGroup {
     /// new term, in which this member votes for itself.
     mutating func campaign(_ kind: Campaign, now: UInt64, into output: inout RaftOutput) {
         guard mayCampaign else { return announceRetirementOrStopTimer(now: now, into: &output) }
-        // Peers ignore messages whose term has reached `RaftBounds.max`.
+        // Peers ignore messages whose term has reached `RaftBounds.max`, so `term + 1` must stay below it.
         let isNextTermValid = term < RaftBounds.max - 1
         // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
         // does not show what this member has. The election timer is set again afterwards.
@@ -81,10 +81,11 @@ extension RaftGroup {
             vote = candidate
             isHardStateUnwritten = true
             if role == .preCandidate { role = .follower }
-            // Give the candidate a full timeout to win. The timer is needed only to stand for election, or for a
-            // removed leader to announce that it has stepped down.
+            // Give the candidate a full timeout to win.
             armElectionTimer(settings.electionTimeout, now: now)
-            if !mayCampaign, !isRetiring { electionDeadline = nil }
+            // The timer serves only to stand for election, or for a removed leader to announce that it stepped down.
+            let needsTimer = mayCampaign || isRetiring
+            if !needsTimer { electionDeadline = nil }
         }
         hold(.vote(candidate))
     }
@@ -95,7 +96,8 @@ extension RaftGroup {
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
     ) {
-        // Adopt a higher term, because the candidate would reject entries that are sent in the current one.
+        // Adopt a higher term, because the candidate would reject entries that are sent in the current one. But a
+        // candidate that is not a member must not depose a live leader in this way.
         if candidateTerm > term {
             let wouldOutsiderDeposeLeader = !membership.contains(candidate) && hasLiveLeader
             if !wouldOutsiderDeposeLeader { becomeFollower(term: candidateTerm, now: now, into: &output) }

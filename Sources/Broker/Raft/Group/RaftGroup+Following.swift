@@ -67,6 +67,7 @@ extension RaftGroup {
     /// Rejects an append, with a hint at where the two logs may match. A rejection promises nothing, so it need not
     /// wait for the disk.
     private func refuse(_ append: Append, to sender: MemberID, into output: inout RaftOutput) {
+        // `append.previous` does not match, and none of the leader's entries before it has a later term.
         let hint = log.lastPosition(through: append.previous.index - 1, termAtMost: append.previous.term)
         let refusal = AppendRefusal(previousIndex: append.previous.index, hint: hint, round: leaderRound)
         send(.appendRefusal(refusal), to: sender, into: &output)

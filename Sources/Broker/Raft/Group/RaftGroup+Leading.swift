@@ -46,7 +46,8 @@ extension RaftGroup {
         // Keep a copy, because `becomeFollower` clears `progress`.
         let peers = progress
         abortTransfer(into: &output)
-        // A leader whose removal is committed cannot stand for election, so it keeps announcing that it stepped down.
+        // A leader whose removal is committed cannot stand for election. It retires instead, which means that it keeps
+        // announcing that it stepped down.
         isRetiring = !mayCampaign
         becomeFollower(term: term, now: now, into: &output)
         for peer in peers where peer.isUp { sendStatus(to: peer.member, into: &output) }
@@ -105,7 +106,7 @@ extension RaftGroup {
         } else if let leader, isLeaderConfirmed {
             let isLeaderRemoved = !memberships.membership(at: commitIndex).isVoter(leader)
             guard isLeaderRemoved else { return }
-            // A removed leader is about to step down, so start the election timer.
+            // A removed leader is about to step down, so stop relying on it and start the election timer.
             isLeaderConfirmed = false
             updateElectionTimer(now: now)
         }

@@ -98,6 +98,7 @@ extension RaftGroup {
     mutating func reportOwnRemoval(into output: inout RaftOutput) {
         let isRemoved = hasAppliedOwnAddition && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
+        // This makes `isRemoved` false from now on, so that the notice is not repeated.
         hasAppliedOwnAddition = false
         output.notices.append(RaftNotice(group: id, kind: .removed))
     }

@@ -106,6 +106,7 @@ extension RaftGroup {
         _ peer: Int, withoutEntries: Bool, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
     ) {
         let next = progress[peer].next
+        // An append must name the entry before `next`, so none can be sent if the log no longer knows its term.
         guard let previousTerm = log.term(at: next - 1) else { return }
         var entries: [RaftEntry] = []
         if !withoutEntries, next <= log.last.index {
@@ -141,6 +142,7 @@ extension RaftGroup {
         progress[peer].match = max(progress[peer].match, reply.match)
         progress[peer].knownCommit = max(progress[peer].knownCommit, reply.commit)
         progress[peer].inflight.free(through: reply.match)
+        // `match` covers only durable entries. Those that the peer has merely received need not be sent again either.
         let next = max(progress[peer].match, reply.received) + 1
         switch progress[peer].state {
         case .probe: progress[peer].replicate(from: next)
@@ -172,6 +174,7 @@ extension RaftGroup {
         let earlierIndex = min(lastPossibleMatch.index + 1, refusal.previousIndex)
         let firstUnacknowledgedIndex = progress[peer].match + 1
         progress[peer].probe(from: max(earlierIndex, firstUnacknowledgedIndex), withoutEntries: false)
+        // Sending the probe starts the retry timer again.
         progress[peer].retryAt = nil
     }
 

@@ -64,7 +64,8 @@ extension RaftGroup {
         var isCatchingUp = false
         for peer in progress.indices {
             let match = progress[peer].match
-            let needsCoveredEntries = match < snapshot.position.index && progress[peer].next > log.base.index
+            let isNextEntryStillInLog = progress[peer].next > log.base.index
+            let needsCoveredEntries = match < snapshot.position.index && isNextEntryStillInLog
             guard progress[peer].isUp, progress[peer].state != .snapshot, needsCoveredEntries else {
                 progress[peer].standstill = nil
                 continue
@@ -127,8 +128,8 @@ extension RaftGroup {
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
         else { return }
-        let hasOffsetChanged = reply.nextOffset != progress[peer].snapshotOffset
-        guard hasOffsetChanged else { return }
+        let asksForCurrentPiece = reply.nextOffset == progress[peer].snapshotOffset
+        if asksForCurrentPiece { return }
         // The follower is installing the snapshot. The last piece is retried until it reports that it has finished.
         if reply.isComplete { return }
         // The follower has nothing of this snapshot yet, so it gets the newest one.
@@ -211,6 +212,7 @@ extension RaftGroup {
             replaceLog(with: mark)
         }
         snapshot = mark
+        // From now on, a membership without this member means that it was removed, not that it is still joining.
         if mark.membership.contains(member) { hasAppliedOwnAddition = true }
         // Everything in the snapshot is durable, committed and applied. The next flush tells the leader.
         durableIndex = max(durableIndex, index)

@@ -12,7 +12,8 @@ extension RaftGroup {
             return answerPreVote(request, from: message.from, term: message.term, now: now, into: &output)
         }
         if message.term > term {
-            guard enterTerm(of: message, now: now, into: &output) else { return }
+            let isTermAccepted = enterTerm(of: message, now: now, into: &output)
+            guard isTermAccepted else { return }
         }
         needsFlush = true
         if message.term < term { return answerStale(message, now: now, into: &output) }
@@ -54,6 +55,7 @@ extension RaftGroup {
             becomeFollower(term: message.term, now: now, into: &output)
         case .vote(let request):
             // Ignore the request while the leader is alive, so that a removed member cannot depose it (thesis §4.2.3).
+            // The exceptions are a leader that hands over to the candidate, and one that is the candidate itself.
             let isWantedByLeader = request.isTransfer || message.from == leader
             if hasLiveLeader, !isWantedByLeader { return false }
             becomeFollower(term: message.term, now: now, into: &output)
@@ -70,8 +72,9 @@ extension RaftGroup {
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
-            // Any answer tells the sender the current term. A leader answers with a probe, which also lets the sender
-            // catch up. Other members answer with their status.
+            // Any answer tells the sender the current term. A leader, which alone tracks `progress`, answers with a
+            // probe that also lets the sender catch up. It cannot probe a peer that it considers down, so it then
+            // answers with its status, as other members do.
             if let peer = progressIndex(of: message.from), progress[peer].isUp {
                 return scheduleProbe(of: peer, now: now)
             }
@@ -102,6 +105,7 @@ extension RaftGroup {
         vote = newVote
         isHardStateUnwritten = true
         isRetiring = false
+        // Only the committed entries are sure to match the log of the next leader.
         verifiedIndex = commitIndex
         leaderRound = 0
         isReplyDue = false
@@ -116,8 +120,10 @@ extension RaftGroup {
         setLeader(newLeader, into: &output)
         isLeaderConfirmed = upNodes.contains(newLeader.node)
         electionWait = settings.electionTimeout
+        // Now that another member leads, a removed leader need not keep announcing that it has stepped down.
         isRetiring = false
-        // If the leader's node is considered down, its message only postpones the election: restart the timer.
+        // If the leader's node is considered down, its message only postpones the election. Clear the deadline, so that
+        // `updateElectionTimer` sets a new one.
         if !isLeaderConfirmed { electionDeadline = nil }
         updateElectionTimer(now: now)
     }

@@ -139,6 +139,7 @@ package struct PeerMonitor: Sendable {
     /// Handles a heartbeat. The sender counts as up if the heartbeat shows that it hears this node too, and as down
     /// otherwise. A heartbeat from an earlier incarnation or from an unknown node is ignored.
     package mutating func received(_ heartbeat: PeerHeartbeat, into output: inout PeerOutput) {
+        // No sender has the incarnation 0, which stands for a node that is not heard.
         guard heartbeat.to == node, heartbeat.incarnation > 0,
             let peer = peers.firstIndex(where: { $0.node == heartbeat.from }),
             heartbeat.incarnation >= peers[peer].incarnation
@@ -194,7 +195,8 @@ package struct PeerMonitor: Sendable {
 
     private func sendHeartbeat(to peer: Int, into output: inout PeerOutput) {
         let isPeerHeard = peers[peer].silentHeartbeats != nil
-        let heardIncarnation = isPeerHeard ? peers[peer].incarnation : 0
+        let notHeard: UInt64 = 0
+        let heardIncarnation = isPeerHeard ? peers[peer].incarnation : notHeard
         output.heartbeats.append(
             PeerHeartbeat(from: node, to: peers[peer].node, incarnation: incarnation, heard: heardIncarnation))
     }

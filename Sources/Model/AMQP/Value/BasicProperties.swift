@@ -81,13 +81,13 @@ public struct BasicProperties: Hashable, Sendable {
         let flagsOffset = writer.count
         // Write a placeholder for the flags, and fill it in at the end.
         writer.write(UInt16(0))
-        func writeIfPresent(_ flag: PropertyFlags, _ text: String?, _ writer: inout WireWriter) {
+        func flagAndWriteIfPresent(_ flag: PropertyFlags, _ text: String?, _ writer: inout WireWriter) {
             guard let text else { return }
             flags.insert(flag)
             writer.writeShortString(text)
         }
-        writeIfPresent(.contentType, contentType, &writer)
-        writeIfPresent(.contentEncoding, contentEncoding, &writer)
+        flagAndWriteIfPresent(.contentType, contentType, &writer)
+        flagAndWriteIfPresent(.contentEncoding, contentEncoding, &writer)
         if let headers {
             flags.insert(.headers)
             writer.write(headers)
@@ -100,18 +100,18 @@ public struct BasicProperties: Hashable, Sendable {
             flags.insert(.priority)
             writer.write(priority)
         }
-        writeIfPresent(.correlationID, correlationID, &writer)
-        writeIfPresent(.replyTo, replyTo, &writer)
-        writeIfPresent(.expiration, expiration, &writer)
-        writeIfPresent(.messageID, messageID, &writer)
+        flagAndWriteIfPresent(.correlationID, correlationID, &writer)
+        flagAndWriteIfPresent(.replyTo, replyTo, &writer)
+        flagAndWriteIfPresent(.expiration, expiration, &writer)
+        flagAndWriteIfPresent(.messageID, messageID, &writer)
         if let timestamp {
             flags.insert(.timestamp)
             writer.write(timestamp)
         }
-        writeIfPresent(.type, type, &writer)
-        writeIfPresent(.userID, userID, &writer)
-        writeIfPresent(.appID, appID, &writer)
-        writeIfPresent(.clusterID, clusterID, &writer)
+        flagAndWriteIfPresent(.type, type, &writer)
+        flagAndWriteIfPresent(.userID, userID, &writer)
+        flagAndWriteIfPresent(.appID, appID, &writer)
+        flagAndWriteIfPresent(.clusterID, clusterID, &writer)
         writer.overwrite(flags.rawValue, at: flagsOffset)
     }
 }

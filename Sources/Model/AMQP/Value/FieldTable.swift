@@ -76,7 +76,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         return writer.count > Self.byteLimit ? "all together they have up to \(Self.byteLimit) bytes" : nil
     }
 
-    /// Describes the first name that is too long, or the first value that is nested too deeply; nil if there is none.
+    /// States the first limit that the table breaks, on the length of a name or on nesting; nil if it breaks none.
     /// `depth` is the number of tables and arrays that enclose this table.
     fileprivate func flaw(depth: Int) -> String? {
         guard depth < Self.nestingLimit else { return Self.tooDeep }

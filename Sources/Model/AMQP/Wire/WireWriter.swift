@@ -69,7 +69,7 @@ public struct WireWriter: ~Copyable {
     @inlinable @inline(__always)
     public mutating func append(size: Int) -> ByteWriter {
         reserve(size)
-        let start = base + count
+        let start = base + used
         used += size
         return ByteWriter(start, count: size)
     }

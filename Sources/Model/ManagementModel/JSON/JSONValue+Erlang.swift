@@ -19,7 +19,9 @@ extension JSONValue {
     /// control character.
     private static func erlangBinary(_ text: String) -> String {
         if text.isEmpty { return "<<>>" }
-        let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F }
+        let space: UInt32 = 0x20
+        let delete: UInt32 = 0x7F
+        let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= space && $0.value != delete }
         guard isPrintable else { return "<<" + text.utf8.map { "\($0)" }.joined(separator: ",") + ">>" }
         let escaped = text.reduce(into: "") { result, character in
             let needsEscape = character == "\"" || character == "\\"

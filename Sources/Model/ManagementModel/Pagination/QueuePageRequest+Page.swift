@@ -41,7 +41,7 @@ extension [Int] {
     private static var maxPartitionRounds: Int { 64 }
     /// Quickselect switches to a plain sort once the remaining part is at most this many times as long as the requested
     /// range.
-    private static var sortedPartFactor: Int { 4 }
+    private static var plainSortFactor: Int { 4 }
 
     /// Sorts just enough that the positions in `range` hold the same elements as after a full sort (quickselect).
     fileprivate mutating func sort(only range: Range<Int>, by isBefore: (Int, Int) -> Bool) {
@@ -49,7 +49,7 @@ extension [Int] {
         // `part` always contains `range`. Each round moves the elements that sort before a random pivot to the front,
         // and narrows `part` to the side that contains `range`. A split inside `range` narrows nothing.
         var part = indices
-        for _ in 0..<Self.maxPartitionRounds where part.count > Self.sortedPartFactor * range.count {
+        for _ in 0..<Self.maxPartitionRounds where part.count > Self.plainSortFactor * range.count {
             let pivot = self[.random(in: part)]
             let splitIndex = self[part].partition { !isBefore($0, pivot) }
             if splitIndex <= range.lowerBound {

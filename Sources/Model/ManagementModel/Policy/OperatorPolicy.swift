@@ -8,7 +8,7 @@ package enum OperatorPolicy {
     package static func overrides(_ setting: String, own: Int?, with limit: Int?) -> Bool {
         guard let own, own >= 0, let limit else { return true }
         return switch setting {
-        case "queue-version": true
+        case "queue-version": true  // This is not a limit, so the operator's value always wins.
         case "target-group-size": limit > own  // Here the larger value wins.
         default: limit >= 0 && limit < own
         }

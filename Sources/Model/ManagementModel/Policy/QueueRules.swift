@@ -80,6 +80,7 @@ package struct QueueRules: Hashable, Sendable {
     /// How often a message may be delivered; nil for no limit. A quorum queue that sets no limit gets the default one,
     /// but only if `broker` is known to be RabbitMQ 4 or later.
     package func deliveryLimit(on broker: EndpointCapabilities?) -> Int? {
+        // A negative value means no limit: `limit` then returns nil, and the default must not apply.
         if self["delivery-limit"] != nil { return limit("delivery-limit") }
         let hasDefaultLimit = type == .quorum && broker?.isRabbitMQ4 == true
         return hasDefaultLimit ? Self.defaultDeliveryLimit : nil

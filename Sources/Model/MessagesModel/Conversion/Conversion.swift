@@ -137,6 +137,7 @@ package struct Conversion {
         try await requireWayBack(hasMessages: ready > 0)
         try await requirePermissions()
         var settings = plan.temporary
+        // Record the user's choice on the broker, so that a run that resumes this one knows it.
         if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
         try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
         return ready
@@ -146,9 +147,11 @@ package struct Conversion {
     /// ignored.
     private mutating func countLateMessages(since initialBacklog: Int) async {
         guard let ready = try? await lock.count(queue.name).ready else { return }
-        // Whatever exceeds the initial backlog was published during the conversion.
+        // `ready` misses what consumers have taken already, and `moved` misses what went straight to the new queue.
         let finalBacklog = max(result.moved, ready)
-        result.late = max(result.late, finalBacklog - initialBacklog)
+        let backlogGrowth = finalBacklog - initialBacklog
+        // `transfer` has counted some of the same messages, so keep the higher count instead of adding them.
+        result.late = max(result.late, backlogGrowth)
     }
 
     // MARK: Before the first change
@@ -199,10 +202,10 @@ package struct Conversion {
         do throws(EndpointError) {
             try await bindTemporaryExchange(to: queue)
         } catch {
-            try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+            try await deleteTemporaryExchange()
             throw error
         }
-        try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+        try await deleteTemporaryExchange()
     }
 
     // MARK: Clients
@@ -342,10 +345,11 @@ package struct Conversion {
     /// to the final one. Then deletes the empty source.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await bindTemporaryExchange(to: target)
-        // When leaving the temporary queue, move the bindings first, because the messages are routed through them.
+        // On the way back, move the bindings first, because the messages return through their original exchanges.
         if source == temporary { try await moveBindings(from: source, to: target) }
         _ = try await moveReadyMessages(from: source)
-        // Messages may still arrive in the source. Move those too, and retry if they prevent its deletion.
+        // Move the bindings that the source still has, and then the messages that have arrived in the meantime. Retry
+        // if further messages prevent its deletion.
         for attempt in 1...Self.maxAttempts {
             try await moveBindings(from: source, to: target)
             result.late += try await moveReadyMessages(from: source)
@@ -363,6 +367,10 @@ package struct Conversion {
     private func declareTemporaryExchange() async throws(EndpointError) {
         try await endpoint.declareExchange(
             vhost: temporary.vhost, name: temporary.name, settings: ExchangeSettings(type: "fanout"))
+    }
+
+    private func deleteTemporaryExchange() async throws(EndpointError) {
+        try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
     }
 
     /// Makes a queue the only destination of the temporary exchange.
@@ -390,17 +398,19 @@ package struct Conversion {
             try await endpoint.bind(binding)
         }
         for binding in bindings { try await endpoint.unbind(binding) }
+        // Wait for the messages that were routed to the source just before it was unbound.
         if !bindings.isEmpty { try await sleep(Self.settlingTime) }
     }
 
     /// Moves the ready messages of `source` into the temporary queue, or out of it if that is the source. Adds the
     /// move's counts and warnings to ``result``, and returns the number of moved messages.
-    /// - Throws: `notBegun` if any message was not moved.
+    /// - Throws: `notBegun` if any message was not moved, which allows a rollback.
     private mutating func moveReadyMessages(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
         let isWayBack = source == temporary
         let order = moveOrder(from: source, isWayBack: isWayBack)
         var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
+        // Each message is moved twice, so count it only when it reaches the final queue.
         if isWayBack { result.moved += tally.moved }
         result.atRisk += tally.atRisk
         result.moveCaveats.add(tally.caveats)
@@ -442,6 +452,7 @@ package struct Conversion {
     private func deleteTemporaryQueue() async throws(EndpointError) {
         try await sleep(try await endpoint.capabilities().statisticsInterval)
         let deadline = ContinuousClock.now + Self.maxWait
+        // The message counts are reported even when the other statistics are left out.
         while try await endpoint.listedQueue(temporary, withStatistics: false).messages != 0 {
             guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
             try await sleep(Self.pollInterval)
@@ -449,7 +460,7 @@ package struct Conversion {
         let (ready, consumers) = try await lock.count(temporary.name)
         guard ready == 0, consumers == 0 else { throw .conversion("\(temporary.name) is in use") }
         // Delete the queue last, because its existence is what tells a later run that there is work left to do.
-        try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+        try await deleteTemporaryExchange()
         try await endpoint.deleteQueue(vhost: temporary.vhost, name: temporary.name, ifEmpty: false, ifUnused: false)
     }
 

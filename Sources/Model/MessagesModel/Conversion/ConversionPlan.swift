@@ -162,7 +162,8 @@ package struct ConversionPlan: Sendable {
         details.append(
             "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
         // If the quorum queue exists, it may hold messages, which must fit the limits that the policy will give it.
-        if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
+        let existingQueue = topology.behaviour(of: name.exact)?.queue
+        if var queue = existingQueue, queue.type == .quorum {
             queue.effectivePolicyDefinition = PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
             capacity = QueueBehaviour(queue, on: broker).capacity
         }
@@ -181,8 +182,8 @@ package struct ConversionPlan: Sendable {
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
         // A dead letter keeps its count of failed deliveries, so RabbitMQ 4's default delivery limit would drop it the
-        // first time it is requeued. So lift the limit for a dead-letter queue. A policy is the better way to do that,
-        // because a queue argument would have to be added to every client's declaration.
+        // first time it is requeued. The limit is therefore lifted for a dead-letter queue, by a policy if the user may
+        // set one. Otherwise it takes a queue argument, which has to be added to every client's declaration.
         let liftsDeliveryLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
         let maySetPolicy = broker.user?.has(.policymaker) != false
         if liftsDeliveryLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
@@ -199,8 +200,10 @@ package struct ConversionPlan: Sendable {
     private mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
         sharedExchanges = topology.sharedExchanges(feeding: queue.name)
         for binding in topology.paths(to: queue.name).values.joined() {
+            // Clients cannot publish to an internal exchange, so no message returns through one.
             guard let exchange = topology.exchange(binding.source), exchange.internal != true else { continue }
-            // A message whose routing key is the queue's name can use the default exchange instead.
+            // A message whose routing key is the queue's name can use the default exchange instead. A fanout exchange
+            // ignores the binding's key, so its messages may have any key.
             let canUseDefaultExchange = exchange.type != "fanout" && binding.routingKey.exact == queue.name.exact
             guard !canUseDefaultExchange else { continue }
             permissions.insert(WritePermission(exchange: exchange.name))
@@ -217,7 +220,8 @@ package struct ConversionPlan: Sendable {
     {
         let name = names.queue.name
         let maxNameBytes = 255
-        if names.lock.name.utf8.count > maxNameBytes {
+        let longestDerivedName = names.lock.name
+        if longestDerivedName.utf8.count > maxNameBytes {
             return "its name is too long to derive the name of a temporary queue from it"
         }
         // The embedded broker is not reached over HTTP, so its names need not fit into a URL.
@@ -236,7 +240,7 @@ package struct ConversionPlan: Sendable {
     private func obstacleToTemporaryQueue(_ policies: PolicyIndex) -> String? {
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
         temporary.type = .quorum
-        let (policy, definition) = policies.choice(for: temporary)
+        let (policyName, definition) = policies.choice(for: temporary)
         let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
         let unsafeSettings = definition.filter { key, value in
             if key.hasPrefix("federation-") { return true }
@@ -248,7 +252,7 @@ package struct ConversionPlan: Sendable {
         }
         guard !unsafeSettings.isEmpty else { return nil }
         // Name the operator policy if it has one of the unsafe settings, and the regular policy otherwise.
-        var policyTitle = "policy \(policy ?? "")"
+        var policyTitle = "policy \(policyName ?? "")"
         if let operatorPolicy = policies.matching(temporary.id, .quorumQueue, isOperator: true),
             operatorPolicy.definition.keys.contains(where: { unsafeSettings[$0] != nil })
         {
@@ -278,7 +282,8 @@ package struct ConversionPlan: Sendable {
             keepsOperatorPolicy ? Self.queueSettings(classicPolicy) : (queue.effectivePolicyDefinition ?? [:])
         var wantedSettings = settingsToKeep(oldSettings, of: queue, quorumPolicy: quorumPolicy, on: broker)
         let matchesApartFromDeliveryLimit = wantedSettings == Self.queueSettings(quorumPolicy)
-        if liftsDeliveryLimit, wantedSettings["delivery-limit"] != -1 {
+        let isAlreadyUnlimited = wantedSettings["delivery-limit"] == -1
+        if liftsDeliveryLimit, !isAlreadyUnlimited {
             wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
         }
         let needsNewPolicy = wantedSettings != Self.queueSettings(quorumPolicy)
@@ -315,9 +320,10 @@ package struct ConversionPlan: Sendable {
         // A policy cannot be empty, so add a setting that changes nothing.
         if definition.isEmpty { definition["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
         let priority = abovePriority == Int.max ? Int.max : abovePriority + 1
+        // Before RabbitMQ 3.13, a policy cannot be restricted to one type of queue.
+        let target = broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues"
         return PolicyInfo(
-            vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
-            appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
+            vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name), appliesTo: target,
             priority: priority, definition: definition)
     }
 
@@ -446,7 +452,9 @@ package struct ConversionPlan: Sendable {
         let definition = quorumQueue.effectivePolicyDefinition ?? [:]
         let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
         // The effective value of each setting that an argument (without its `x-`) or the policy mentions.
-        let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) }
+        let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map {
+            String($0.dropFirst("x-".count))
+        }
         let keys = argumentKeys + definition.keys
         var settings: [String: JSONValue] = [:]
         for key in keys where key != "queue-type" { settings[key] = newRules[key] }
@@ -497,10 +505,10 @@ package struct ConversionPlan: Sendable {
 /// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with an unsupported one.
 /// `prefix` is "x-" for arguments, and empty for policy keys.
 private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
-    let unsupportedKeys = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map {
+    let unsupportedPrefixes = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map {
         prefix + $0
     }
-    var supportedSettings = settings.filter { setting in !unsupportedKeys.contains(where: setting.key.hasPrefix) }
+    var supportedSettings = settings.filter { setting in !unsupportedPrefixes.contains(where: setting.key.hasPrefix) }
     if supportedSettings[prefix + "overflow"] == "reject-publish-dlx" {
         supportedSettings[prefix + "overflow"] = "reject-publish"
     }

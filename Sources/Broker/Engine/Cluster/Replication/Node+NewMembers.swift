@@ -51,8 +51,8 @@ extension Node {
     /// only by an incarnation that this node has asked for since it last started.
     private func mayReplace(_ replica: RaftReplica, with member: MemberID) -> Bool {
         if replica.isLost {
-            return member.incarnation >= firstReplacementIncarnation
-                && member.incarnation > replica.group.member.incarnation
+            let isFromCurrentRun = member.incarnation >= firstReplacementIncarnation
+            return isFromCurrentRun && member.incarnation > replica.group.member.incarnation
         }
         // A member that is not lost may be replaced by a later incarnation only in a quorum queue, never in the
         // metadata group.

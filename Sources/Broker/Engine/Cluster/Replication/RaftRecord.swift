@@ -96,7 +96,8 @@ enum RaftRecord {
             to: &journal)
     }
 
-    /// Records that this node's member of the group has lost its data and must not run again.
+    /// Records that this node's member of the group has lost its data and must not run again. The record also
+    /// discards the group's earlier records, and leaves its log empty.
     static func appendLoss(group: UInt64, _ extraFlags: WriteFlags = [], to journal: inout Journal) {
         append(
             group: group, extraFlags.union([.anew, .lost]), hardState: nil, firstIndex: 1, EmptyCollection(),
@@ -115,6 +116,8 @@ enum RaftRecord {
         group: UInt64, _ mark: SnapshotMark, _ snapshot: [UInt8], from offset: inout Int, isWhole: Bool,
         to journal: inout Journal
     ) {
+        // Until the snapshot is whole, a piece is written only if more bytes follow it, because it might otherwise turn
+        // out to be the last.
         while offset + Limits.snapshotPieceBytes < snapshot.count || isWhole {
             let end = min(offset + Limits.snapshotPieceBytes, snapshot.count)
             let isLast = isWhole && end == snapshot.count

@@ -25,6 +25,7 @@ extension RaftReplica {
         node.store.appendRecords { RaftRecord.appendLoss(group: group.id, othersLostFlag, to: &$0) }
     }
 
+    /// Carries `areOthersLost` into a journal record, so that it survives a restart.
     private var othersLostFlag: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
 
     /// Clears `areOthersLost`, also in the journal, once this node's members of quorum queues have been marked as lost.
@@ -46,6 +47,7 @@ extension RaftReplica {
         case .taken(let index, let bytes):
             isSnapshotPending = false
             let newestIndex = snapshots.last?.index ?? 0
+            // A snapshot that was written only to free journal segments may be no newer than the one in memory.
             guard index > newestIndex else { return }
             snapshots.append((index, bytes))
             group.snapshotTaken(at: index, keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
@@ -86,6 +88,7 @@ extension RaftReplica {
     func writeSnapshot(hasRoom: Bool = false) {
         let isSnapshotUnderWay = isSnapshotPending || isInstalling || snapshotInProgress != nil
         guard !isSnapshotUnderWay, !hasEnded else { return }
+        // The machine and the journal are in step with the group only once all its output has been carried out.
         let hasPendingOutput = isCarryingOut || group.needsFlush || !output.isEmpty
         guard !hasPendingOutput else { return }
         // A lost member writes only one small record, so it needs no room.
@@ -122,15 +125,16 @@ extension RaftReplica {
             let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
             // A member that was added to a running group must be named again, because the segment with the record that
             // first named it may now be removed.
-            let addedMember = group.member.incarnation > 0 ? group.member : nil
+            let wasAddedLater = group.member.incarnation > 0
+            let addedMember = wasAddedLater ? group.member : nil
             RaftRecord.append(
                 group: group.id, of: addedMember, othersLostFlag,
                 hardState: group.hardState, firstIndex: appliedIndex + 1, unappliedEntries, to: &journal)
         }
     }
 
-    /// Writes the next part of the snapshot in progress, unless too many of its bytes still wait for the disk. Fewer
-    /// may wait while the disk is busy. The snapshot continues even then, because the group applies no entries until it
+    /// Writes the next part of the snapshot in progress, unless too many of its bytes still wait for the disk. A busy
+    /// disk lowers that limit but does not pause the snapshot, because the group applies no entries until the snapshot
     /// is complete.
     func continueSnapshot() {
         guard var progress = snapshotInProgress else { return }

@@ -19,8 +19,8 @@ final class Replicas {
     private(set) var all: [RaftReplica] = []
     /// Replicas with work to do, in the order in which they were woken.
     private var awake: [RaftReplica] = []
-    private var alarms = Heap<Alarm>()
-    var alarmCount: Int { alarms.count }
+    private var alarmHeap = Heap<Alarm>()
+    var alarmCount: Int { alarmHeap.count }
     /// About how many alarms belong to replicas that were removed.
     private var staleAlarms = 0
     /// The heap of alarms is rebuilt when its stale alarms exceed both this number and half of the heap.
@@ -33,8 +33,8 @@ final class Replicas {
 
     func add(_ replica: RaftReplica) {
         byGroup[replica.group.id] = replica
-        let position = all.firstIndex { $0.group.id > replica.group.id } ?? all.count
-        all.insert(replica, at: position)
+        let sortedPosition = all.firstIndex { $0.group.id > replica.group.id } ?? all.count
+        all.insert(replica, at: sortedPosition)
         wake(replica)
     }
 
@@ -44,7 +44,7 @@ final class Replicas {
         byGroup[replica.group.id] = nil
         all.removeAll { $0 === replica }
         staleAlarms += replica.alarms.count
-        if staleAlarms > Self.staleAlarmsTolerated, staleAlarms > alarms.count / 2 { forgetStaleAlarms() }
+        if staleAlarms > Self.staleAlarmsTolerated, staleAlarms > alarmHeap.count / 2 { forgetStaleAlarms() }
     }
 
     private func forgetStaleAlarms() {
@@ -53,7 +53,7 @@ final class Replicas {
         for replica in all {
             for deadline in replica.alarms { liveAlarms.append(Alarm(deadline: deadline, group: replica.group.id)) }
         }
-        alarms = Heap(liveAlarms)
+        alarmHeap = Heap(liveAlarms)
     }
 
     /// Notes that a replica has work to do, so that the next `advance` visits it.
@@ -82,7 +82,7 @@ final class Replicas {
     func incarnation(of peer: UInt32) -> UInt64? { incarnations[peer] }
 
     /// When a tick is due even if nothing happens, in nanoseconds; 0 if a replica has work to do right now.
-    var nextDeadline: UInt64? { awake.isEmpty ? alarms.min?.deadline : 0 }
+    var nextDeadline: UInt64? { awake.isEmpty ? alarmHeap.min?.deadline : 0 }
 
     /// Advances the replicas that have work to do or whose deadline has passed.
     func advance(now: UInt64) {
@@ -99,9 +99,10 @@ final class Replicas {
     }
 
     private func wakeReplicasWithDueAlarms(now: UInt64) {
-        while let alarm = alarms.min, alarm.deadline <= now {
-            _ = alarms.popMin()
-            // Skip an alarm whose replica has been removed or replaced since.
+        while let alarm = alarmHeap.min, alarm.deadline <= now {
+            _ = alarmHeap.popMin()
+            // The replica lists its own deadlines, the earliest last. A different one there means that the replica has
+            // been replaced since. Skip such an alarm, and that of a removed replica.
             guard let replica = byGroup[alarm.group], replica.alarms.last == alarm.deadline else { continue }
             replica.alarms.removeLast()
             wake(replica)
@@ -115,7 +116,7 @@ final class Replicas {
         // An earlier alarm is enough: when it fires, the deadline is checked again.
         if let earliestAlarm = replica.alarms.last, earliestAlarm <= deadline { return }
         replica.alarms.append(deadline)
-        alarms.insert(Alarm(deadline: deadline, group: replica.group.id))
+        alarmHeap.insert(Alarm(deadline: deadline, group: replica.group.id))
     }
 
     // MARK: Space
@@ -130,12 +131,13 @@ final class Replicas {
     /// there. Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
     func rewrite(through segment: UInt64, freeing bytes: Int) {
         let blockingReplicas = all.filter { $0.floor <= segment }
-        let totalBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }
+        let snapshotBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }
         guard let node = blockingReplicas.first?.node else { return }
-        let isWorthwhile = bytes > totalBytes * Limits.snapshotGain
+        let isWorthwhile = bytes > snapshotBytes * Limits.snapshotGain
         guard isWorthwhile else { return }
         // Small snapshots are written even on a nearly full disk, which would otherwise stay full.
-        let areSmall = totalBytes < node.configuration.segmentBytes / 4
+        let smallSnapshotLimit = node.configuration.segmentBytes / 4
+        let areSmall = snapshotBytes < smallSnapshotLimit
         var availableBytes = areSmall ? Int.max : node.store.space.roomForCopies
         for replica in blockingReplicas {
             let size = replica.neededBytes

@@ -60,8 +60,9 @@ extension Node {
         info.memUsed = memoryInUse
         info.memLimit = configuration.memoryLimit
         info.diskFree = alarms.diskFree
-        // `diskFree` is for the whole disk, so report the limit for all the nodes that share it.
+        // `diskFree` is for the whole disk, so report the sum of the limits of all the nodes that share it.
         info.diskFreeLimit = alarms.diskFree == nil ? nil : configuration.diskFreeLimit * configuration.nodesOnDisk
+        // A failed disk is reported like a full one: neither can store anything more.
         info.diskFreeAlarm = alarms.isDiskShort || storageFailure != nil
         info.memAlarm = alarms.isMemoryShort
         info.uptime = Int(clamping: now.milliseconds(since: startedAt))
@@ -182,7 +183,7 @@ extension Node {
         info.autoDelete = exchange.settings.isAutoDelete
         info.internal = exchange.settings.isInternal
         info.arguments = exchange.settings.arguments.json
-        // An empty name means that no policy is known to match.
+        // A policy without a name is a stand-in for when none has matched but a pattern could not be evaluated.
         info.policy = exchange.policy(of: host.policies).flatMap { $0.name.isEmpty ? nil : $0.name }
         info.publishIn = exchange.samples.measured(exchange.counters.publishIn, \.publishIn)
         info.publishOut = exchange.samples.measured(exchange.counters.publishOut, \.publishOut)
@@ -217,9 +218,11 @@ extension Node {
         info.frameMax = Int(connection.frameMax)
         info.timeout = Int(connection.heartbeatSeconds)
         let nanosecondsSince1970 = connection.connectedAt.nanoseconds &+ configuration.clockOffset
-        info.connectedAt = Int(clamping: nanosecondsSince1970 / 1_000_000)
+        let millisecondsSince1970 = nanosecondsSince1970 / 1_000_000
+        info.connectedAt = Int(clamping: millisecondsSince1970)
         info.received = connection.samples.measured(connection.byteCounts.received, \.received)
         info.sent = connection.samples.measured(connection.byteCounts.sent, \.sent)
+        // This reports only whether any output is waiting, not how much.
         info.sendPending = connection.outbound.count > 0 ? 1 : 0
         info.clientProperties = connection.clientProperties.json
         return info

@@ -30,9 +30,10 @@ extension Node {
         info.state = member.leader == nil ? "minority" : "running"
         info.messagesReady = member.machine.readyCount
         info.messagesUnacknowledged = member.machine.unackedCount
-        info.messages = member.machine.readyCount + member.machine.unackedCount + member.machine.keptCount
+        let keptDeadLetterCount = member.machine.keptCount
+        info.messages = member.machine.readyCount + member.machine.unackedCount + keptDeadLetterCount
         info.messagesReturned = member.machine.returned.count
-        info.messagesDeadLettered = member.machine.keptCount
+        info.messagesDeadLettered = keptDeadLetterCount
         info.deliveryLimit = member.machine.limits.deliveryLimit.map { Int($0) }
         info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
         info.messageBytesPersistent = info.messageBytes

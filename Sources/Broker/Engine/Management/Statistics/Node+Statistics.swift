@@ -91,6 +91,7 @@ extension Node {
         var publishedWithConfirm: UInt64 = 0
         for connection in clientConnections {
             for channel in connection.sortedChannels where channel.phase != .ended {
+                // Publishes in confirm mode are numbered from 1, so the last number is also their count.
                 publishedWithConfirm &+= channel.confirms.lastPublished
                 if channel.counters.publish > 0 { figures.publishers += 1 }
             }

@@ -2,6 +2,8 @@ internal import WarrenManagementModel
 
 /// What a node has counted since it started, and when the next sample for the rates is due.
 struct NodeStatistics {
+    private static let samplesAfterLastEvent = 2
+
     /// Messages of all channels, relays included.
     var messages = MessageCounters()
     /// The part of `messages` that was relayed for clients of other nodes. Those nodes report it, so `ownMessages`
@@ -76,7 +78,7 @@ struct NodeStatistics {
         samples.record(counters, at: now)
         quietSamples = activity == sampledActivity ? quietSamples + 1 : 0
         sampledActivity = activity
-        isSampling = quietSamples < 2
+        isSampling = quietSamples < Self.samplesAfterLastEvent
         if !isSampling { quietSamples = 0 }
         return isSampling
     }

@@ -90,7 +90,7 @@ extension ClassicQueue {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
         /// Adds a message to the run if it is cold. Returns false if the run is already full.
-        func add(_ entry: QueueEntry) -> Bool {
+        func collectIfRoom(_ entry: QueueEntry) -> Bool {
             guard coldEntries.count < reading.runLength, bytes < Limits.maxColdReadBytes else { return false }
             if entry.isCold {
                 coldEntries.append(entry)
@@ -98,12 +98,13 @@ extension ClassicQueue {
             }
             return true
         }
-        let visitedAllSorted = sorted.visit(limit: reading.runLength, add)
+        let visitedAllSorted = sorted.visit(limit: reading.runLength, collectIfRoom)
         if visitedAllSorted {
             var index = ready.firstPlace(from: sequence) { $0.sequence }
             // Limit the search, because there may be very many messages that are in memory already.
-            let end = min(ready.count, index + 2 * reading.runLength)
-            while index < end, add(ready[index]) { index += 1 }
+            let maxSearchedMessages = 2 * reading.runLength
+            let end = min(ready.count, index + maxSearchedMessages)
+            while index < end, collectIfRoom(ready[index]) { index += 1 }
             if index > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[index - 1].sequence) }
         }
         return (coldEntries, bytes)
@@ -115,6 +116,7 @@ extension ClassicQueue {
         let pieces = entries.map {
             JournalFetch.Piece(at: $0.location, expectedBytes: Int($0.bodyBytes) + Limits.fetchedOverhead)
         }
+        // The `queue` property is unowned, so hold a strong reference until the read has completed.
         let queue: Queue = queue
         node.store.fetch(pieces) { fetch, _ in withExtendedLifetime(queue) { completed(fetch) } }
     }
@@ -152,7 +154,8 @@ extension ClassicQueue {
     ) throws(StorageError) -> QueueEntry? {
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
         let record = try fetch.withRecord(index) { journalRecord -> RecordPosition? in
-            // Make sure that the record at this location really belongs to this message.
+            // Make sure that the record at this location really belongs to this message. A chunked record belongs to
+            // another one, because a message with a chunked body keeps its record in memory and is never cold.
             guard let publish = PublishRecord(journalRecord), publish.names(name), !publish.shape.isChunked else {
                 return nil
             }
@@ -178,6 +181,9 @@ extension ClassicQueue {
     }
 
     // MARK: Eviction
+
+    /// The estimated memory that a message takes in addition to its body.
+    private static var estimatedBytesBesideBody: Int { MessageRecord.memoryBytes + Limits.fetchedOverhead }
 
     /// Frees the memory of ready messages, except for `keptBytes` at the head, writing them to the journal first if
     /// necessary. Each message examined reduces `budget` by one. Returns true if the budget ran out.
@@ -207,7 +213,8 @@ extension ClassicQueue {
             // Start again at the head, now that enough late messages have accumulated. If eviction restarted for every
             // late message, it would never reach the newest messages.
             let progress = eviction[level]
-            eviction[level] = EvictionProgress(readyEvictedUpTo: max(progress.readyEvictedUpTo, progress.evictedUpTo))
+            let furthestEvictedSequence = max(progress.readyEvictedUpTo, progress.evictedUpTo)
+            eviction[level] = EvictionProgress(readyEvictedUpTo: furthestEvictedSequence)
         }
         return false
     }
@@ -223,7 +230,7 @@ extension ClassicQueue {
             let hasRoom = count < Limits.keptWarm / levels.count && bytes < keptBytes
             guard hasRoom, self.level(of: entry) == level else { return false }
             count += 1
-            bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+            bytes += Int(entry.bodyBytes) + Self.estimatedBytesBesideBody
             lastKeptSequence = entry.sequence
             return true
         }
@@ -243,7 +250,7 @@ extension ClassicQueue {
         let checkedUpTo = max(eviction[level].spilledUpTo, eviction[level].readyEvictedUpTo)
         let hasEvictionPassed = entry.sequence <= checkedUpTo
         if hasEvictionPassed {
-            eviction[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+            eviction[level].lateBytes += Int(entry.bodyBytes) + Self.estimatedBytesBesideBody
         } else {
             // Make eviction run again. It has not passed this position yet, so it will find the message.
             eviction[level].doneAt = nil
@@ -289,7 +296,8 @@ extension ClassicQueue {
         }
         // Stopping at the first message of the next level counts as reaching the end.
         guard replacedAllSorted else { return !isInLevel }
-        // Skip the part of `ready` that an earlier run has already evicted.
+        // Only a queue without priorities uses `ready`, so its messages need no check of their level. Skip the part
+        // that an earlier run has already evicted.
         let lastSkippedSequence = max(sequence, eviction[level].readyEvictedUpTo)
         var index = ready.firstPlace(from: lastSkippedSequence + 1) { $0.sequence }
         while index < ready.count {

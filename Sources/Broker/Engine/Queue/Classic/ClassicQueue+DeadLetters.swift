@@ -25,6 +25,7 @@ extension ClassicQueue {
     /// body are missing, starts reading them from disk.
     func ensureInMemory(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
+        // The `isChunked` flag is set only when the chunks are written to the journal, so check the size too.
         let hasChunkedBody = entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes
         guard hasChunkedBody else { return true }
         // The chunks are needed too, because a full target queue may refuse the dead letter and dead-letter it again
@@ -32,6 +33,7 @@ extension ClassicQueue {
         let wasReading = deadLettering.isReadingChunks
         // Set the flag before starting a read, because the read may complete synchronously.
         deadLettering.isReadingChunks = true
+        // `self.queue` is unowned, so the callback keeps the queue alive in case it is deleted during the read.
         let queue: Queue = queue
         let onChunkRead: (Node) -> Void = { [self] _ in
             deadLettering.isReadingChunks = false
@@ -45,7 +47,8 @@ extension ClassicQueue {
         return hasAllChunks
     }
 
-    /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
+    /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later, unless the
+    /// disk has failed.
     func canDropHead() -> Bool {
         // Until the node knows the final policies, the queue may still turn out to have a dead-letter exchange.
         let mayNeedDeadLetter = queue.deadLetters != nil || !node.areLimitsFinal
@@ -86,9 +89,9 @@ extension ClassicQueue {
     /// always has some. It also has a deadline, because clients may keep rejecting messages, the target may be stuck,
     /// or messages may be dead-lettered in a cycle.
     func mustWait(toCarryOut request: NodeRequest, from origin: Origin) -> Bool {
-        let deadline = node.now.advanced(milliseconds: Limits.deletionMilliseconds)
-        // A retried deletion keeps the last arrival number and the deadline of its first attempt.
-        let wait = deadLettering.deletion ?? (arrival: lastArrivalToDeadLetter, deadline: deadline)
+        let newDeadline = node.now.advanced(milliseconds: Limits.deletionMilliseconds)
+        // The first attempt fixes the last message to wait for and the deadline. A retried deletion keeps both.
+        let wait = deadLettering.deletion ?? (arrival: lastArrivalToDeadLetter, deadline: newDeadline)
         guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {
             deadLettering.deletion = nil
             return false
@@ -104,6 +107,7 @@ extension ClassicQueue {
     func resumeDeadLettering() {
         guard !queue.isDeleted else { return dropRejected() }
         deadLetterRejected()
+        // No timer has fired, but its handler is what dead-letters the expired messages.
         expiryTimerFired()
         checkLengthLimit()
     }
@@ -117,12 +121,14 @@ extension ClassicQueue {
     }
 
     /// Dead-letters the messages in `rejected`, in order. Stops at the first one that must wait for the node, for its
-    /// commit or for a disk read; a timer or the end of that read calls this function again.
+    /// commit or for a disk read; a timer or the end of that read calls this function again. Does nothing once the disk
+    /// has failed.
     func deadLetterRejected() {
         while let entry = rejected.first {
             guard node.store.failure == nil else { return }
             guard node.mayDeadLetter, isCommitted(entry) else { return retryDeadLetteringLater() }
             guard !entry.isCold else { return fetchRejected() }
+            // The message is in memory now, but chunks of a large body may still be only on disk.
             guard ensureInMemory(entry) else { return }
             _ = rejected.popFirst()
             let hasExpired = deadLettering.expired.remove(entry.sequence) != nil

@@ -20,6 +20,7 @@ extension ClassicQueue {
                 return isHeadDeliverable
             }
             budget -= 1
+            // While nothing may be dead-lettered, the message must not hold up waiting consumers.
             if setExpiredHeadAside() { continue }
             guard canDropHead() else { return false }
             if let entry = removeFirst() { node.deadLetter(entry, of: queue, .expired) }
@@ -28,13 +29,14 @@ extension ClassicQueue {
         return true
     }
 
-    /// Moves the expired first message to `rejected` if consumers are waiting and the node's limits are not final yet.
-    /// Returns whether the message was moved.
+    /// Sets the expired first message aside, to be dead-lettered later, if consumers are waiting and the queues' limits
+    /// and dead-letter targets are not final yet. Returns whether it was set aside.
     ///
     /// Nothing may be dead-lettered until the limits are final, which can take long during an import of definitions.
     /// The message would otherwise block deliveries until the messages behind it expire too.
     private func setExpiredHeadAside() -> Bool {
         guard rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() else { return false }
+        // It waits among the rejected messages, so remember that its reason is expiry.
         deadLettering.expired.insert(entry.sequence)
         deadLetterLater(entry)
         return true

@@ -28,7 +28,8 @@ extension ClassicQueue {
         budget -= max(0, readyBefore - readyCount)
         if isScheduledForTrimming { _ = dropHead(budget: &budget) }
         // Once nothing is left to drop, the queue has caught up, and requests may wait for it again.
-        if !mustDropHead(through: .max) { deadLettering.isBehind = false }
+        let anyArrival = UInt64.max
+        if !mustDropHead(through: anyArrival) { deadLettering.isBehind = false }
     }
 
     /// Postpones a request while messages that arrived before it are still to be dropped, unless it has waited too
@@ -36,6 +37,7 @@ extension ClassicQueue {
     private func postponeIfHeadMustBeDropped(_ pending: PendingRequest) -> Bool {
         // A retried request keeps the last arrival number and the deadline of its first attempt.
         let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
+        // Waiting is pointless after a disk failure, because nothing is dead-lettered any more.
         let shouldWait = mustDropHead(through: wait.arrival) && !deadLettering.isBehind && node.store.failure == nil
         guard shouldWait else { return false }
         guard node.now < wait.deadline else {
@@ -45,7 +47,9 @@ extension ClassicQueue {
         }
         var postponedRequest = pending
         postponedRequest.wait = wait
-        if queue.deadLetters == nil, node.areLimitsFinal {
+        // Until the limits are final, the queue may still turn out to have a dead-letter exchange.
+        let dropsWithoutDeadLettering = queue.deadLetters == nil && node.areLimitsFinal
+        if dropsWithoutDeadLettering {
             // Dropping has used up this tick's budget, and continues in the next tick.
             node.submit(postponedRequest)
         } else {

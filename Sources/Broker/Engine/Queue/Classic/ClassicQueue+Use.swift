@@ -18,8 +18,8 @@ extension ClassicQueue {
     /// Called when a timer for `x-expires` fires. Returns whether the queue should be deleted as unused. An outdated
     /// timer is ignored. If the queue has been used meanwhile, schedules the next check.
     func checkUnusedTimer() -> Bool {
-        guard let watchedUse, watchedUse <= node.now else { return false }
-        self.watchedUse = nil
+        guard let nextCheck = watchedUse, nextCheck <= node.now else { return false }
+        watchedUse = nil
         if isUnusedTooLong { return true }
         watchUse()
         return false
@@ -36,7 +36,7 @@ extension ClassicQueue {
     func watchUse() {
         guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else { return }
         let deadline = lastUsed.advanced(milliseconds: lifetime)
-        if let watchedUse, watchedUse <= deadline { return }
+        if let nextCheck = watchedUse, nextCheck <= deadline { return }
         watchUse(again: deadline)
     }
 

@@ -161,9 +161,9 @@ final class ClassicQueue {
     /// reject-publish).
     func refuses(bodyBytes: Int) -> Bool {
         guard limits.rejectsPublishes else { return false }
-        // Waiting consumers will take the ready messages in this tick, so only the new message counts against the
-        // limit.
-        guard rotation.activeCount == 0 else { return limits.isOver(count: 1, bytes: bodyBytes) }
+        let hasWaitingConsumers = rotation.activeCount != 0
+        // Those consumers take the ready messages in this tick, so only the new message counts against the limit.
+        if hasWaitingConsumers { return limits.isOver(count: 1, bytes: bodyBytes) }
         return isFull(forBodyBytes: bodyBytes)
     }
 
@@ -209,7 +209,8 @@ final class ClassicQueue {
         var remainingBytes = readyBytes - openCommits.bytes
         /// Counts a message as removed if it must be dead-lettered. Returns false if it stays in the queue.
         func countIfDead(_ entry: QueueEntry) -> Bool {
-            let isSurplus = !limits.rejectsPublishes && limits.isOver(count: remainingCount, bytes: remainingBytes)
+            let dropsHead = !limits.rejectsPublishes
+            let isSurplus = dropsHead && limits.isOver(count: remainingCount, bytes: remainingBytes)
             guard isSurplus || entry.expiry < node.now.nanoseconds else { return false }
             highestArrival = max(highestArrival, entry.arrival)
             remainingCount -= 1
@@ -272,11 +273,13 @@ final class ClassicQueue {
     /// The ready message that is next in line; nil if there is none.
     var firstEntry: QueueEntry? { sorted.first ?? (ready.isEmpty ? nil : ready.first) }
 
-    /// Removes and returns the first ready message, even if it is cold or has expired. Deliveries use `popFirst`.
+    /// Removes and returns the first ready message, even if it is cold or has expired. For a delivery, call this
+    /// queue's `popFirst` instead.
     func removeFirst() -> QueueEntry? {
         let entry: QueueEntry
         if let sortedEntry = sorted.popFirst() {
             entry = sortedEntry
+            // Record how far this priority level has been taken, so that requeued messages can be told from new ones.
             if maxPriority > 0 { takenUpTo[level(of: entry)] = max(takenUpTo[level(of: entry)], entry.sequence) }
         } else if !ready.isEmpty {
             entry = ready.first
@@ -292,6 +295,7 @@ final class ClassicQueue {
     /// Removes all ready messages. The queue is empty at once, but their memory is freed over several ticks.
     func discardReady() {
         if queue.isDeleted {
+            // A deleted queue also gives up the messages that still wait to be dead-lettered. A purge keeps them.
             dropRejected()
         } else {
             // The queue lives on, so its mirrors and the journal must learn of the purge.
@@ -370,8 +374,8 @@ final class ClassicQueue {
         let share = min(budget, Limits.deliveriesPerTurn)
         let unusedShare = deliver(budget: share)
         budget -= share - unusedShare
-        // A consumer is still waiting, so the next message must reach it even with a TTL of 0. `append` would normally
-        // record that, but it does not while the queue is scheduled.
+        // If a consumer is still waiting, the next message must reach it even with a TTL of 0. Set the arrival time
+        // for that message here, because `append` does not set it while the queue is scheduled.
         if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
 
@@ -410,10 +414,11 @@ struct RemovedEntries: ~Copyable {
 extension Queue {
     /// Appends a message to a local queue. The caller must already have retained the record for this queue.
     @inline(__always)
-    func enqueue(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+    func enqueue(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry ownExpiry: UInt64) {
         guard let classic else { preconditionFailure("`Node.publish` gives only local queues a record") }
         counters.publish &+= 1
-        classic.append(record, bodyBytes: bodyBytes, flags: flags, expiry: self.expiry(of: expiry))
+        let expiryWithQueueTTL = expiry(of: ownExpiry)
+        classic.append(record, bodyBytes: bodyBytes, flags: flags, expiry: expiryWithQueueTTL)
         if limits.limitsLength { classic.checkLengthLimit() }
     }
 

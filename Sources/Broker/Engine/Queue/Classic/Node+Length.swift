@@ -9,8 +9,8 @@ extension Node {
                 continue
             }
             guard !queue.isDeleted, let classic = queue.stored else { continue }
-            // Deliver before dropping: dead letters may have arrived after this tick's deliveries, and a waiting
-            // consumer should get them instead.
+            // Deliver before dropping: dead letters may have arrived after this tick's deliveries, and a message
+            // that a waiting consumer can take should not be dropped.
             classic.deliverWaiting(budget: &budget)
             let isFinished = classic.dropHead(budget: &budget)
             if !isFinished { work.add(overLength: queue) }

@@ -35,6 +35,7 @@ struct OpenCommits {
         return existingIndex == nil
     }
 
+    /// Stops counting the messages of a commit that is complete.
     mutating func end(_ commit: UInt64) {
         guard let index = parts.firstIndex(where: { $0.commit == commit }) else { return }
         let part = parts.remove(at: index)

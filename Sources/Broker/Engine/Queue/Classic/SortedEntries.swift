@@ -47,7 +47,8 @@ struct SortedEntries: ~Copyable {
     }
 
     private mutating func append(_ entry: QueueEntry) {
-        if firstBlock == blocks.count || blocks[blocks.count - 1].end == Self.blockCapacity {
+        let hasLiveBlocks = firstBlock < blocks.count
+        if !hasLiveBlocks || blocks[blocks.count - 1].end == Self.blockCapacity {
             blocks.append(Block(entries: .allocate(capacity: Self.blockCapacity)))
         }
         let lastIndex = blocks.count - 1

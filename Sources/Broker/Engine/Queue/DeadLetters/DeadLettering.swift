@@ -99,7 +99,7 @@ struct DeathHeader {
             var headers = try parts.headers()
             // `x-death` leaves out the keys of `BCC`: consumers must not see them.
             let copies = headers[CopyHeader.open.rawValue]?.routingKeys ?? []
-            var death = Self.deathEntry(key: key, copies: copies, queue: queue, reason: reason, seconds: seconds)
+            var death = Self.deathEntry(publish: key, ccKeys: copies, queue: queue, reason: reason, seconds: seconds)
             if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
             if keepsCopies {
@@ -122,12 +122,12 @@ struct DeathHeader {
 
     /// The `x-death` entry for a message's first death in a queue for this reason.
     private static func deathEntry(
-        key: PublishMethod, copies: [[UInt8]], queue: String, reason: DeathReason, seconds: UInt64
+        publish: PublishMethod, ccKeys: [[UInt8]], queue: String, reason: DeathReason, seconds: UInt64
     ) -> FieldTable {
-        let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
+        let routingKeys = ([Array(publish.routingKey)] + ccKeys).map(FieldValue.bytes)
         return [
             "count": .int64(1), "reason": .string(reason.rawValue), "queue": .string(queue),
-            "time": .timestamp(seconds), "exchange": .bytes(Array(key.exchange)),
+            "time": .timestamp(seconds), "exchange": .bytes(Array(publish.exchange)),
             "routing-keys": .array(routingKeys),
         ]
     }
@@ -149,7 +149,7 @@ struct DeathHeader {
     /// `x-first-death-*` headers.
     ///
     /// The list is kept as in RabbitMQ 3.10: the most recent death first, and one entry for each queue and reason, with
-    /// a count and the time of the first such death. Each new death reverses the order of the older entries.
+    /// a count and the time of the first such death. `merging` also reverses the order of the older entries.
     private static func add(_ death: FieldTable, to headers: inout FieldTable) -> [FieldTable] {
         var deaths: [FieldTable]
         switch headers[deathsHeader] {
@@ -188,8 +188,8 @@ struct DeathHeader {
     }
 
     /// Reduces an `x-death` list to one entry for each queue and reason, and reverses its order as RabbitMQ does. The
-    /// first entry of each group is kept. If it has no `count`, it gets the size of its group. Values that are not
-    /// tables are dropped.
+    /// first entry of each group is kept. If it has no `count`, it gets the size of its group, unless the list has only
+    /// that one entry. Values that are not tables are dropped.
     private static func grouped(_ values: [FieldValue]) -> [FieldTable] {
         struct QueueAndReason: Hashable {
             let queue: FieldValue?

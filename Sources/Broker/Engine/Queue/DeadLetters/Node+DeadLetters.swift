@@ -63,9 +63,9 @@ extension Node {
 
     /// Runs `work` once dead-lettering is allowed again, and keeps retrying it until it returns true.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
-        // If this tick's budget is used up, try again as a task. Otherwise wait for a timer, which all waiting work
-        // shares.
+        // A budget that is used up is renewed with the next tick, so a task is enough to try again.
         guard !deadLetters.isTickFull else { return scheduleTask(.control { $0.runDeadLetterWork(work) }) }
+        // Any other cause may last longer, so wait for a timer, which all waiting work shares.
         if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
         deadLetters.waiting.append(work)
     }
@@ -114,9 +114,10 @@ extension Node {
     /// Dead-letters a message that a client rejected without requeueing, now or as soon as that is possible. The
     /// message is dropped if the queue has no dead-letter exchange.
     func reject(_ entry: QueueEntry, of queue: Queue) {
-        // While the policies are not settled, the queue may still turn out to have a dead-letter exchange.
-        let mayGetTarget = committing == nil && !areLimitsFinal && !queue.isDeleted
-        let mayHaveTarget = queue.deadLetters != nil || mayGetTarget
+        // While the policies are not settled, the queue may still turn out to have a dead-letter exchange. A commit
+        // cannot wait for that, and a deleted queue gets no new policy.
+        let mustAwaitPolicies = committing == nil && !areLimitsFinal && !queue.isDeleted
+        let mayHaveTarget = queue.deadLetters != nil || mustAwaitPolicies
         guard mayHaveTarget, let classic = queue.classic else {
             return drop(entry, of: queue)
         }
@@ -137,6 +138,7 @@ extension Node {
     /// Dead-letters a message that a full queue refused. The caller keeps its reference to the record.
     func deadLetterRefused(_ record: RecordPosition, by queue: Queue) {
         guard let target = queue.deadLetters else { return }
+        // A message that cannot safely wait in memory goes ahead even while other dead-lettering is paused.
         let isAllowedNow = mayDeadLetter || mustDeadLetter
         if isAllowedNow, deadLetters.depth < Limits.deadLetterDepth {
             _ = publishDeadLetter(record, of: queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
@@ -155,6 +157,7 @@ extension Node {
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
+        // `runDeadLetterWork` repeats the work until no refused message is left.
         let work: (Node) -> Bool = { node in node.deadLetterPostponedRefusals() }
         scheduleTask(.control { node in node.runDeadLetterWork(work) })
     }
@@ -222,8 +225,9 @@ extension Node {
         if isAwaited { store.memory.retain(newRecord) }
         let publish = letter.publish(newRecord, bodyBytes: shape.bodyBytes)
         if let committing {
-            for queue in letter.queues { committing.willEnqueue(in: queue, bodyBytes: shape.bodyBytes) }
+            for targetQueue in letter.queues { committing.willEnqueue(in: targetQueue, bodyBytes: shape.bodyBytes) }
         }
+        // A full target queue may refuse the dead letter, and so re-enter this function.
         deadLetters.depth += 1
         self.publish(publish, from: .deadLetter)
         deadLetters.depth -= 1
@@ -249,6 +253,7 @@ extension Node {
         ofDropped message: UnsafeRawBufferPointer, by queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason, mustKeep: ([Queue]) -> Bool
     ) -> Dropped {
+        // A quorum queue's log always has a body in one piece, so a message with chunks is malformed.
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return .gone }
         // The offsets in `shape` assume a record in memory, which has extra fields in front of the journaled bytes.
@@ -302,10 +307,12 @@ extension Node {
         guard let key = target.key(for: originalPublish.routingKey),
             let routeWithoutCopies = route(key, in: queue.virtualHost)
         else { return nil }
+        let secondsSince1970 = (now.nanoseconds &+ configuration.clockOffset) / 1_000_000_000
+        // A dead-letter routing key replaces all the original keys, including those in `CC` and `BCC`.
+        let keepsOriginalKeys = target.routingKey == nil
         let header = DeathHeader(
-            oldHeader, key: originalPublish, queue: queue.name, reason: reason,
-            seconds: (now.nanoseconds &+ configuration.clockOffset) / 1_000_000_000,
-            keepsCopies: target.routingKey == nil)
+            oldHeader, key: originalPublish, queue: queue.name, reason: reason, seconds: secondsSince1970,
+            keepsCopies: keepsOriginalKeys)
         guard let header else {
             statistics.messages.dropUnroutable &+= 1
             return nil

@@ -13,6 +13,7 @@ extension MessageStore {
     func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32?) -> (
         record: RecordPosition, bodyBytes: Int
     )? {
+        // A quorum queue's message always has its body in one piece. Only the copy splits a large body into chunks.
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return nil }
         // The offsets in `shape` assume a record in memory, which has extra fields in front of the journaled bytes.

@@ -28,7 +28,8 @@ extension Node {
         }
         // The remaining records belong to queues that were deleted.
         storedGroups = StoredGroups()
-        if cluster == nil { raiseIncarnation() }
+        let takesIncarnationFromClock = cluster == nil
+        if takesIncarnationFromClock { raiseIncarnation() }
     }
 
     /// Raises this node's incarnation (the number of its current start) above every one in the logs of its quorum
@@ -71,6 +72,7 @@ extension Node {
                 markMemberLost(of: queue)
                 return
             }
+            // A member that was added later does not start from the initial membership, even on a founding node.
             let member = try addMember(
                 of: queue, as: memberID, beginning: stored.isNewcomer ? .none : beginning, stored)
             // The member on the queue's home node starts an election at once, so that clients need not wait for an
@@ -182,6 +184,7 @@ extension QuorumMember {
     fileprivate func lastIncarnation(of origin: UInt32) -> UInt64 {
         var latestIncarnation = machine.origin(origin)?.incarnation ?? 0
         let group = replica.group
+        // The log holds the entries after its base position, and may be empty.
         for previousIndex in group.basePosition.index..<group.lastPosition.index {
             guard let entry = group.entry(at: previousIndex + 1), entry.kind == .command else { continue }
             let header = entry.payload.bytes.withUnsafeBytes { QuorumBatchHeader($0) }

@@ -78,19 +78,21 @@ extension QuorumMember {
         return lease.isOver(lifetime, node.now)
     }
 
-    /// Puts an empty entry into the log when the queue has been unused for too long. Once the entry is applied, it is
-    /// certain whether a consumer has subscribed meanwhile.
+    /// Puts a probe, an entry with only a `tick`, into the log when the queue has been unused for too long. Once the
+    /// probe is applied, it is certain whether a consumer has subscribed meanwhile.
     ///
     /// No entry is added while an earlier probe is pending, or while the policies are not settled and `expires` may
     /// still change. The next attempt follows after a pause.
     func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var probeIndex: UInt64?
-        if node.areLimitsFinal, !lease.isProbePending {
+        let arePoliciesSettled = node.areLimitsFinal
+        if arePoliciesSettled, !lease.isProbePending {
             var probe = QuorumBatch.ofLeader()
             probe.tick()
             if propose(probe.finish()) { probeIndex = replica.group.lastPosition.index }
         }
+        // This starts the pause, even if no probe was added.
         lease.recordProbe(upTo: probeIndex, at: node.now)
     }
 

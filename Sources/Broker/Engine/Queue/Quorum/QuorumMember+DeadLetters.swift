@@ -128,6 +128,7 @@ extension QuorumMember {
         var lastNumber = deadLettering.arrived
         for number in waitingNumbers.prefix(node.sliceLimit(Limits.sliceEntries)) {
             guard node.mayDeadLetter else { break }
+            // With at-most-once, a dead letter never stays here to wait for its targets.
             if case .published(let publish) = deadLetter(number, of: quorum, mustKeep: { _, _ in false }) {
                 transaction.publishes.append(publish)
             }
@@ -168,7 +169,8 @@ extension QuorumMember {
                 countAnswer(())
             }
         }
-        // Remove the initial count from `pendingAnswers`. This ends the offer if all queues have answered already.
+        // `pendingAnswers` began at 1, to keep the offer open during the loop. Taking that off ends the offer if all
+        // queues have answered already.
         countAnswer(())
     }
 
@@ -208,8 +210,8 @@ extension QuorumMember {
     }
 
     /// Called when all target queues have answered an offer. If none refused, the next offer may contain twice as many
-    /// dead letters. Otherwise it contains only as many as were accepted (at least one), and follows after a growing
-    /// pause.
+    /// dead letters. Otherwise it contains only as many as were accepted (at least one), and follows after a pause that
+    /// grows for as long as none is accepted. `firstRefused` is `.max` if no dead letter was refused.
     private func offerEnded(_ numbers: Range<UInt64>, firstRefused: UInt64) {
         let arrivedNumbers = numbers.prefix { $0 < firstRefused }
         if !arrivedNumbers.isEmpty { deadLettering.pause = 0 }

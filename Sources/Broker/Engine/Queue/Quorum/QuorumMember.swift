@@ -117,6 +117,7 @@ final class QuorumMember: ReplicatedMachine {
         guard replica.isLeader else { return redirect(origin, incarnation) }
         guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
         if logged.term != replica.group.term { logged = LoggedCommands(term: replica.group.term) }
+        // Each incarnation of a node numbers its commands from 1. This is nil for an unknown incarnation.
         let expectedNumber = machine.nextNumber(of: header.node, incarnation: header.incarnation)
         // Ignore a resent batch that is in the log but not applied yet, because its answers are still to come. A batch
         // that has been applied is logged again, because its answers may have been lost.
@@ -126,7 +127,8 @@ final class QuorumMember: ReplicatedMachine {
         // If the node has restarted, end its old consumers with a `nodeDown` command first. The batch itself would end
         // them too, but their requeued messages would then count towards the delivery limit.
         let isNewIncarnation = expectedNumber == nil
-        if isNewIncarnation, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
+        let mayHaveRunBefore = header.incarnation > 1
+        if isNewIncarnation, mayHaveRunBefore { endConsumers(on: header.node, through: header.incarnation - 1) }
         // If the log refuses the batch now, the node sends it again, because it gets no answer.
         if propose(batch) { logged.add(header) }
     }
@@ -162,20 +164,21 @@ final class QuorumMember: ReplicatedMachine {
         recheckLimitsAt = nil
         if !areLimitsFinal {
             recheckLimitsAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
+            // The machine would ignore limits from older metadata than its own, so there is no use in proposing them.
             let isLogAheadOfMetadata = machine.limits.metadataIndex > metadataIndex
             guard beforeBatch, !isLogAheadOfMetadata else { return }
-            // Expired and rejected messages stay in the log until it is known where they go.
             wantedLimits.isSuspended = true
+            // Keep expired and rejected messages as dead letters until it is known where they go.
             wantedLimits.deadLetters = true
         }
         forgetOutdatedProposal()
-        let loggedLimits = proposedLimits ?? machine.limits
+        let latestLimits = proposedLimits ?? machine.limits
         // A new leader has not applied all earlier entries yet, and these may change the limits. Propose the limits to
         // be sure that the batch is applied under the right ones.
         let mayLogDiffer = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
         // Copy the metadata index, so that a difference in it alone does not count as a change.
-        wantedLimits.metadataIndex = loggedLimits.metadataIndex
-        guard wantedLimits != loggedLimits || mayLogDiffer else { return }
+        wantedLimits.metadataIndex = latestLimits.metadataIndex
+        guard wantedLimits != latestLimits || mayLogDiffer else { return }
         wantedLimits.metadataIndex = metadataIndex
         appendToLog(wantedLimits)
     }
@@ -207,6 +210,8 @@ final class QuorumMember: ReplicatedMachine {
         guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
         let isAccepted = (try? replica.propose(batch)) != nil
         #if PLANTED_FAULTS
+            // This fault confirms the batch up to its last command before it is committed. The leader's own batches
+            // have node 0, and are never confirmed.
             if node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
                 header.node > 0
             {
@@ -239,7 +244,8 @@ final class QuorumMember: ReplicatedMachine {
     /// waiting for other nodes and queues.
     func prepareFlush() {
         if node.alarms.isMemoryShort {
-            let hasMemoryToFree = replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes
+            let hasOutdatedSnapshots = replica.snapshots.count > 1
+            let hasMemoryToFree = hasOutdatedSnapshots || replica.group.logBytes > Limits.quorumKeptBytes
             if hasMemoryToFree { replica.dropCoveredEntries() }
         }
         guard replica.isLeader else {
@@ -285,6 +291,7 @@ final class QuorumMember: ReplicatedMachine {
             } else if !node.replicas.upNodes.contains(origin.node) {
                 endConsumers(on: origin.node, through: origin.incarnation)
             } else if let currentIncarnation = node.replicas.incarnation(of: origin.node) {
+                // A restart has ended the consumers of every incarnation before the current one.
                 let hasRestarted = origin.incarnation < currentIncarnation
                 if hasRestarted { endConsumers(on: origin.node, through: currentIncarnation - 1) }
             }
@@ -495,8 +502,8 @@ final class QuorumMember: ReplicatedMachine {
         defer { effects.removeAll() }
         guard replica.isLeader else { return }
         // The order matters: refusals go before confirms, and answers before the deliveries that belong to them.
-        for missing in effects.gaps {
-            sendReply(to: missing.node, incarnation: missing.incarnation) { $0.gap(missing.number) }
+        for gap in effects.gaps {
+            sendReply(to: gap.node, incarnation: gap.incarnation) { $0.gap(gap.number) }
         }
         for answer in effects.answers {
             sendReply(to: answer.place.node, incarnation: answer.place.incarnation) { $0.answer(answer) }

@@ -105,6 +105,7 @@ extension QuorumQueue {
         case .channel(let channel): guard openChannel(channel) != nil else { return .done }
         // Each request of the control plane gets a pseudo-consumer of its own, which ends after the answer.
         case .control: break
+        // The node itself never asks for a message.
         case .node, .check: return .empty
         }
         let id = pseudoConsumerIDs[origin] ?? node.quorum.newConsumerID()
@@ -133,6 +134,7 @@ extension QuorumQueue {
         let request = requests.remove(at: index).request
         discardAppliedBatches()
         switch (request.kind, answer) {
+        // `askForCount` gets the count by asking whether the queue may be deleted.
         case (.count, .mayDelete):
             readyCount = Int(clamping: value)
             node.answer(
@@ -144,13 +146,16 @@ extension QuorumQueue {
             readyCount = 0
             node.answer(request.origin, .removed(messages: Int(clamping: value)))
         case (.get(let subscription, let isAutomaticAck), .got):
+            let sequence = value
             readyCount = Int(clamping: second)
-            expectDelivery(value, of: subscription, for: request.origin, isAutomaticAck: isAutomaticAck)
+            expectDelivery(sequence, of: subscription, for: request.origin, isAutomaticAck: isAutomaticAck)
         case (.get(let subscription, _), .empty): answerEmptyGet(of: subscription, for: request.origin)
         case (.get(let subscription, let isAutomaticAck), .forgotten):
             // The leader considered this node down and requeued the channel's messages: `get` starts again.
             if subscriptions[subscription.id] === subscription { reattach(subscription) }
-            if let answer = get(isAutomaticAck: isAutomaticAck, request.origin) { node.answer(request.origin, answer) }
+            if let immediateAnswer = get(isAutomaticAck: isAutomaticAck, request.origin) {
+                node.answer(request.origin, immediateAnswer)
+            }
         case (.attach(let subscription), .attached): consumerAccepted(subscription, for: request.origin)
         case (.attach(let subscription), .inExclusiveUse): consumerRefused(subscription, for: request.origin)
         case (.prepare(let preparation), _):
@@ -174,6 +179,7 @@ extension QuorumQueue {
     private func consumerAccepted(_ subscription: QuorumSubscription, for origin: Origin) {
         guard let consumer = subscription.consumer else { return }
         subscription.isAttached = true
+        // Now that the leader knows the consumer, it can be asked for any deliveries that were missed.
         if subscription.isBehind { resume(subscription) }
         // The origin is `.node` when `reattach` has subscribed the consumer again. No client waits for an answer then.
         if case .node = origin { return resume(consumer) }
@@ -186,7 +192,8 @@ extension QuorumQueue {
         guard subscriptions[subscription.id] === subscription else { return }
         forget(subscription)
         if case .node = origin, let consumer = subscription.consumer {
-            // Another consumer has subscribed as exclusive while this node could not be reached.
+            // `reattach` has failed, because another consumer has subscribed while this node could not be reached. No
+            // client waits for an answer, so cancel the consumer as if its queue had been deleted.
             return consumer.channel.queueDeleted(under: consumer)
         }
         node.answer(origin, .failed(node.exclusiveUseError(queue)))
@@ -238,8 +245,9 @@ extension QuorumQueue {
         for (_, pendingGet) in subscription.pendingGets.sorted(by: { $0.key < $1.key }) {
             node.answer(pendingGet.origin, .empty)
         }
-        guard let consumer = subscription.consumer, consumer.subscription == subscription.id, !consumer.isCancelled
-        else { return }
+        guard let consumer = subscription.consumer else { return }
+        let hasNewerSubscription = consumer.subscription != subscription.id
+        guard !hasNewerSubscription, !consumer.isCancelled else { return }
         guard case .channel(let channel) = subscription.owner, openChannel(channel) != nil else { return }
         let isStarted = subscription.isStarted
         attach(consumer, of: channel, origin)
@@ -254,6 +262,7 @@ extension QuorumQueue {
         }
         guard let index else { return nil }
         let origin = requests.remove(at: index).request.origin
+        // The request's batch may have been kept only because the request was unanswered.
         discardAppliedBatches()
         return origin
     }
@@ -266,7 +275,8 @@ extension QuorumQueue {
     func receive(_ id: UInt64, _ sequence: UInt64, count: UInt32, _ message: UnsafeRawBufferPointer) {
         guard let subscription = subscriptions[id], sequence > subscription.received else { return }
         guard sequence == subscription.received + 1 else {
-            // There is a gap: an earlier delivery was lost, for example in a change of leader. Ask for it again.
+            // There is a gap: an earlier delivery was lost, for example in a change of leader. Ask for it again. A
+            // subscription that is behind is asking already, and a full one asks once it has room.
             if !subscription.isBehind, !subscription.isFull { resume(subscription) }
             return
         }
@@ -344,12 +354,14 @@ extension QuorumQueue {
     }
 
     /// Copies a delivered message into the node's store, and returns the entry that the channel keeps for it; nil if
-    /// the message is malformed. `count` becomes the `x-delivery-count` header, which is left out if `count` is nil.
+    /// the message is malformed. `deliveryCount` becomes the `x-delivery-count` header, which is left out if it is nil.
     private func makeEntry(
-        _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ subscriptionID: UInt64
+        _ sequence: UInt64, _ deliveryCount: UInt32?, _ message: UnsafeRawBufferPointer, _ subscriptionID: UInt64
     ) -> QueueEntry? {
-        guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
-        let isRedelivered = (count ?? 0) > 0
+        guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: deliveryCount) else {
+            return nil
+        }
+        let isRedelivered = (deliveryCount ?? 0) > 0
         return QueueEntry(
             sequence: sequence, subscription: subscriptionID, record: record, bodyBytes: UInt32(clamping: bodyBytes),
             flags: isRedelivered ? QueueEntry.redelivered : 0)
@@ -382,6 +394,7 @@ extension QuorumQueue {
         if !subscription.pending.isEmpty {
             consumer.channel.connection.noteStalled(consumer)
         } else if subscription.isFull {
+            // The buffer has drained, so there is room for the deliveries that did not fit into it.
             subscription.isFull = false
             resume(subscription)
         }

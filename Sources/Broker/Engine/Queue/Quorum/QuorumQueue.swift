@@ -76,8 +76,9 @@ final class QuorumQueue {
     func command(_ write: (inout QuorumBatch) -> Void) -> UInt64 {
         if batch == nil {
             batchFirst = nextCommand
-            // The floor tells the leader which stored answers it may discard. It must not pass the first unconfirmed
-            // command, because that may be a publish whose refusal has not reached this node yet.
+            // The floor tells the leader which stored answers it may discard. It must not pass the first unanswered
+            // request. Nor may it pass the first unconfirmed command, because that may be a publish whose refusal has
+            // not reached this node yet.
             batch = QuorumBatch(
                 node: node.number, incarnation: node.incarnation, first: nextCommand,
                 floor: min(requests.first?.number ?? .max, confirmedUpTo + 1))
@@ -101,7 +102,8 @@ final class QuorumQueue {
     /// back go first, so that the queue applies everything in order.
     func addRequest(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
         flushSettlements()
-        // Record the request first, because `command` may begin a batch, whose floor must not be above this request.
+        // Record the request first. `command` may begin a batch, and uses `requests` to tell the leader which answers
+        // it must still keep.
         requests.append((nextCommand, request))
         _ = command(write)
     }
@@ -254,8 +256,8 @@ final class QuorumQueue {
 
     /// Makes the next `flush` resend all unconfirmed commands and ask for the missed deliveries of every consumer.
     private func resendEverything() {
-        // Deliveries from the old leader may have been lost with it, including the first ones of a consumer that still
-        // waits for its answer.
+        // Deliveries from the old leader may have been lost with it, including the first ones of a consumer that is not
+        // attached yet. A subscription without a consumer serves `basic.get`, and is marked only if it is attached.
         // order-free: each subscription is marked independently.
         for subscription in subscriptions.values where subscription.isAttached || subscription.consumer != nil {
             subscription.isBehind = true
@@ -286,6 +288,7 @@ final class QuorumQueue {
     /// is the leader, it may also have ended this node's consumers.
     func peerUp(_ peer: UInt32) {
         if target.node == nil { target.choose(member?.leader, or: candidates) }
+        // Adopting the same leader again resends what may have been lost.
         if target.node == peer, target.isKnown { return adoptLeader(peer) }
         // Without a local member, this node cannot tell whether the peer is the leader.
         if target.node == peer || member == nil { resendEverything() }
@@ -293,28 +296,30 @@ final class QuorumQueue {
 
     // MARK: Answers
 
-    /// Acts on each item of a reply from the node `leader`, which is normally the leader but may be a follower that
+    /// Acts on each item of a reply from the node `sender`, which is normally the leader but may be a follower that
     /// redirects. Returns false if the reply is malformed. A reply for this node before its restart, or for a deleted
     /// queue, is ignored.
-    func receive(_ reply: UnsafeRawBufferPointer, from leader: UInt32) -> Bool {
+    func receive(_ reply: UnsafeRawBufferPointer, from sender: UInt32) -> Bool {
         guard var reader = QuorumReplyReader(reply) else { return false }
         guard reader.incarnation == node.incarnation, !isDeleted else { return true }
         while let item = reader.next() {
             switch item {
             case .confirmed(let number):
                 confirm(upTo: number)
-                noteReplyFromLeader(leader)
+                noteReplyFromLeader(sender)
             case .refused(let number): refuse(number)
             case .gap:
                 // The leader is missing earlier commands, so resend at once.
-                noteReplyFromLeader(leader)
+                noteReplyFromLeader(sender)
                 retryAt = node.now
                 noteBusy()
             case .gone(let id): if let subscription = subscriptions[id] { reattach(subscription) }
             case .resumed(let id): subscriptions[id]?.isBehind = false
             case .more(let id): if let subscription = subscriptions[id] { leaderHoldsMore(for: subscription) }
-            case .inDoubt(let name): node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: name)
-            case .redirect(let node): redirected(to: node, by: leader)
+            case .inDoubt(let transaction):
+                // The queue asks for the outcome of a transaction from before this node's restart.
+                node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: transaction)
+            case .redirect(let leader): redirected(to: leader, by: sender)
             case .answer(let number, let answer, let value, let second): completeRequest(number, answer, value, second)
             case .delivery(let consumer, let sequence, let count, let message):
                 receive(consumer, sequence, count: count, message)
@@ -326,7 +331,8 @@ final class QuorumQueue {
     /// Handles a redirect, unless the local member knows the leader. `leader` is 0 if the sender knows of no leader.
     private func redirected(to leader: UInt32, by sender: UInt32) {
         guard member?.leader == nil else { return }
-        // A redirect to the sender itself announces a new leader. Deliveries may have been lost with the old leader.
+        // A redirect to the sender itself announces a new leader. Adopt it even if commands already go to that node,
+        // so that it is asked for any deliveries that were lost with the old leader.
         if leader == sender { return adoptLeader(leader) }
         // If commands go to another node by now, this redirect answers an earlier attempt.
         let isOutdated = target.node != nil && target.node != sender

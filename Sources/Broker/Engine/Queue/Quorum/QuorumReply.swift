@@ -59,7 +59,8 @@ struct QuorumReply {
         name.append(to: &bytes)
     }
 
-    /// Adds the answer to one command, which is identified by its command number.
+    /// Adds the answer to one command, which is identified by its command number. The answer's kind says what its two
+    /// numbers, `value` and `second`, mean.
     mutating func answer(_ answer: QuorumEffects.Answer) {
         write(.answer, answer.place.number)
         bytes.append(answer.kind.rawValue)
@@ -127,10 +128,10 @@ struct QuorumReplyReader {
             else { return nil }
             return .answer(number: number, answer, value: value, second: second)
         case .delivery:
-            guard let consumer = reader.uint64(), let sequence = reader.uint64(), let count = reader.uint32(),
+            guard let consumer = reader.uint64(), let sequence = reader.uint64(), let deliveryCount = reader.uint32(),
                 let size = reader.uint32(), let message = reader.bytes(Int(size))
             else { return nil }
-            return .delivery(consumer: consumer, sequence: sequence, count: count, message)
+            return .delivery(consumer: consumer, sequence: sequence, count: deliveryCount, message)
         }
     }
 }

@@ -33,6 +33,7 @@ struct QuorumTarget {
         isAnswerDue = true
     }
 
+    /// Targets `leader`, or no node if it is nil, and stops waiting for an answer from the previous target.
     mutating func setLeader(_ leader: UInt32?) {
         node = leader
         isKnown = leader != nil

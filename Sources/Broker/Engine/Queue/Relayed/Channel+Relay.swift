@@ -16,7 +16,7 @@ extension Channel {
         // Deleted queues are left out. A queue that has moved to another node stays in the route: a message for it is
         // later refused or, if it belongs to a transaction, forwarded.
         let queues = destinationIDs.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
-        // Direct reply-to addresses are sent as queue ids too.
+        // Direct reply-to addresses are sent as queue ids too. They go into `replies` instead of `queues`.
         let replies = destinationIDs.compactMap { ReplyAddress(node: node.number, id: $0) }
         let route = CachedRoute(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
@@ -53,12 +53,13 @@ extension Channel {
 
     /// Called when the channel closes while an ack or nack with `multiple` (`unacked.decided`) is only partly applied.
     /// Forwards the remaining settlements to queues on other nodes and to quorum queues, which would otherwise requeue
-    /// those messages. `Returning` completes the settlement for local queues.
+    /// those messages. `Returning` completes the settlement for local classic queues.
     func settleDecidedOnOtherNodes() {
         guard let decision = unacked.decided else { return }
         _ = unacked.update(after: 0, limit: .max) { delivery, queue in
             let isCovered = delivery.state == .held && delivery.tag <= decision.upTo
             if isCovered, !queue.isLocal { queue.forward(decision.settlement, of: delivery, on: self) }
+            // `update` serves only to visit every delivery, so no entry is replaced.
             return nil
         }
     }

@@ -6,6 +6,7 @@ extension Node {
     /// client.
     func acceptRelay(for client: RelayClient, in host: VirtualHost) -> Connection {
         lastConnection += 1
+        // `isFromThisMachine` only restricts who may log in, and a relay does not log in.
         let connection = Connection(
             id: ConnectionID(lastConnection), node: self, peer: client.peer, local: client.local, virtualHost: host,
             isFromThisMachine: true, isRelay: true)
@@ -14,6 +15,7 @@ extension Node {
         connection.user = client.user
         connection.frameMax = Limits.frameMax
         connection.channelMax = 0
+        // Without this capability, the other node would not be told when a consumer is cancelled here.
         connection.clientProperties = ["capabilities": .table(["consumer_cancel_notify": .boolean(true)])]
         connection.phase = .open
         connections[connection.id] = connection

@@ -13,9 +13,10 @@ extension Relay {
     /// forgotten the delivery or did not make it.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
-        // A relay's delivery keeps the home's delivery tag in `entry.sequence`.
+        // The delivery must have come over this relay, and after this channel was opened.
         let cameThroughChannel = entry.relay == number && delivery.tag > channel.lastEarlierTag
         guard cameThroughChannel, !channel.isClosing else { return false }
+        // A relay's delivery keeps the home's delivery tag in `entry.sequence`.
         switch settlement {
         case .ack: send(BasicAck(deliveryTag: entry.sequence), on: channel)
         case .requeue: send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
@@ -35,8 +36,8 @@ extension Relay {
         }
     }
 
-    /// Whether the client's own commit is under way. That commit includes this relay channel once its other steps are
-    /// done. A channel is kept open (`isKept`) only for such a commit.
+    /// Whether the client's own commit, or rollback, is under way. A commit will reach this relay channel in a later
+    /// step. If the client's channel has closed meanwhile, `isKept` shows that its commit has not finished.
     private func isClientCommitting(on channel: RelayChannel) -> Bool {
         if channel.isKept { return true }
         guard let client = channel.client.flatMap(node.channel), case .ending? = client.waiting else { return false }
@@ -67,7 +68,7 @@ extension Relay {
         channel.isKept = false
         if channel.isUncommitted, !channel.isClosing { commit(channel, for: nil) }
         close(channel)
-        // If the client's whole connection has ended, closing the relay may have been waiting for this channel.
+        // The relay itself is closing if the client's connection has ended, and may have been waiting for this channel.
         if isClosing { closeUnlessKept() }
     }
 }

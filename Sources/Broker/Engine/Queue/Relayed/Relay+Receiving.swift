@@ -110,7 +110,8 @@ extension Relay {
     private func cancelConfirmed(_ tag: String, on channel: RelayChannel) {
         channel.consumers[tag] = nil
         channel.leaving[tag] = nil
-        let isAskedByClient = channel.question?.cancelled.exact == tag.exact
+        let tagThatClientCancels = channel.question?.cancelled
+        let isAskedByClient = tagThatClientCancels.exact == tag.exact
         if isAskedByClient { answer(channel, .done) }
     }
 
@@ -161,6 +162,7 @@ extension Relay {
         guard let moved = try? RelayMoved(decoding: &reader) else { throw .malformed }
         guard !channel.isClosing else { return }
         if let consumer = channel.attaching.removeValue(forKey: moved.consumerTag) {
+            // The request was to move a consumer here. Try again once this node's metadata is as new as the home's.
             return relays.attachLater(to: consumer.queue, after: homeIndex)
         }
         guard let question = channel.question else { return }
@@ -200,6 +202,7 @@ extension Relay {
     /// channel.
     private func closedByHome(_ channel: RelayChannel, _ exception: ProtocolException) {
         let question = channel.question
+        // End the channel without sending `channel.close`: forget it, and then release what it holds.
         channel.isClosing = true
         closed(channel)
         drop(channel)
@@ -237,6 +240,7 @@ extension Relay {
             let key = Array(payload[keyStart..<payload.count - reader.remaining])
             // A `basic.get-ok` ends with the number of messages that are still ready.
             if !isDelivery { channel.question?.relayed.updateReadyCount(Int(try reader.readUInt32())) }
+            // A closing channel has dropped its question, so the line above leaves that number unread.
             guard reader.remaining == 0 || channel.isClosing else { throw .malformed }
             channel.content = RelayChannel.Content(
                 purpose: isDelivery ? .delivery(consumer) : .answer, tag: tag, isRedelivered: isRedelivered,

@@ -184,6 +184,7 @@ final class Relay {
     func requireMetadata(for queue: Queue) {
         guard !queue.isForReplies else { return }
         let declarationIndex = queue.id
+        // For a mirrored queue, the home must also know of the latest change of leader.
         requireMetadata(upTo: queue.mirroring?.index ?? declarationIndex)
     }
     func requireMetadata(upTo index: UInt64) { neededIndex = max(neededIndex, index) }
@@ -199,6 +200,7 @@ final class Relay {
     /// Called at the end of a tick.
     func send() {
         isSendScheduled = false
+        // On a transactional channel, even a settlement from outside the client's transactions needs a commit.
         if mayBeUncommitted { commitPendingSettlements() }
         sendOutbox()
         reportIfClientIsGone()
@@ -293,15 +295,15 @@ final class Relay {
     /// Parses the bytes of a `relayBytes` frame, or holds them back until this node's metadata has caught up.
     private func receiveRelayBytes(_ payload: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
         var reader = ByteReader(payload)
-        guard let index = reader.uint64() else { throw .malformed }
+        guard let metadataIndex = reader.uint64() else { throw .malformed }
         let bytes = reader.rest
         guard window.acceptReceived(bytes.count) else { throw .malformed }
-        homeIndex = max(homeIndex, index)
+        homeIndex = max(homeIndex, metadataIndex)
         // Only a relay that carries this node's own transactions waits for metadata; see `deferredBytes`.
-        let mustDefer = transactions != nil && !canReadAnswers(sentAt: index)
+        let mustDefer = transactions != nil && !canReadAnswers(sentAt: metadataIndex)
         if mustDefer {
             deferredBytes += bytes
-            deferredIndex = max(deferredIndex, index)
+            deferredIndex = max(deferredIndex, metadataIndex)
             return relays.waitForMetadata(number)
         }
         try receive(bytes)
@@ -414,6 +416,7 @@ final class Relay {
             }
             guard client.canTakeDelivery(below: Limits.relayedBytesPerTick) else {
                 if isHomeGone {
+                    // Nobody would send this message again, so it is delivered even though the client has no room.
                     deliveries.removeFirst()
                     client.deliverLast(delivery.entry, to: delivery.consumer)
                     continue
@@ -474,7 +477,7 @@ final class Relay {
     // MARK: Ends
 
     /// Closes the relay because the client's connection has ended. The home first carries out everything that was sent
-    /// before, as in any orderly close.
+    /// before, as in any orderly close. If a commit still keeps a channel open, the relay closes after that commit.
     func close() {
         guard !isClosing, !isOver else { return }
         isClosing = true
@@ -518,7 +521,8 @@ final class Relay {
             unsentCount -= unconfirmedCount
         }
         // Publishes in confirm mode have just been nacked. Count the other unsent ones as dropped, unless they are from
-        // a `TransactionOutbox`, which sends its transactions again.
+        // a `TransactionOutbox`, which sends its transactions again. `unsentCount` may be too low, or even negative,
+        // because the nacked publishes include those that had already been sent.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
     }
 

@@ -45,9 +45,11 @@ final class RelayChannel {
     var prefetch = 0
     var channelPrefetch = 0
     /// The client's sequence numbers of the publishes that await a confirm, in the order of sending. On this channel,
-    /// the first of them has the number `firstUnconfirmed`. An element is set to 0 once it is confirmed.
+    /// the first of them has the number `firstUnconfirmed`. An element becomes `answered` once it is confirmed.
     private var unconfirmed = Deque<UInt64>()
     private var firstUnconfirmed: UInt64 = 1
+    /// Marks an element of `unconfirmed` as confirmed. No publish has this number, because they count from 1.
+    private static let answered: UInt64 = 0
     /// For each unconfirmed publish, the ids of its target queues that the node's recorder watches. The keys are the
     /// client's publish numbers.
     private var watched: [UInt64: [UInt64]] = [:]
@@ -89,14 +91,14 @@ final class RelayChannel {
         if multiple {
             while firstUnconfirmed <= tag, let number = unconfirmed.popFirst() {
                 firstUnconfirmed += 1
-                if number != 0 { numbers.append(number) }
+                if number != Self.answered { numbers.append(number) }
             }
         } else if tag >= firstUnconfirmed, tag - firstUnconfirmed < UInt64(unconfirmed.count) {
             let index = Int(tag - firstUnconfirmed)
-            if unconfirmed[index] != 0 { numbers.append(unconfirmed[index]) }
+            if unconfirmed[index] != Self.answered { numbers.append(unconfirmed[index]) }
             // Confirms can arrive out of order. Mark this one, and remove marked elements only from the front.
-            unconfirmed[index] = 0
-            while unconfirmed.first == 0 {
+            unconfirmed[index] = Self.answered
+            while unconfirmed.first == Self.answered {
                 unconfirmed.removeFirst()
                 firstUnconfirmed += 1
             }

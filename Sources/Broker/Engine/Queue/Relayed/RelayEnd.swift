@@ -40,18 +40,18 @@ final class RelayEnd: Transport {
         switch frame.kind {
         case .relayBytes:
             var reader = ByteReader(frame.payload)
-            guard let index = reader.uint64() else { throw .malformed }
+            guard let metadataIndex = reader.uint64() else { throw .malformed }
             let bytes = reader.rest
             guard window.acceptReceived(bytes.count) else { throw .malformed }
-            neededIndex = max(neededIndex, index)
+            neededIndex = max(neededIndex, metadataIndex)
             inbox += bytes
             feed()
         case .relayWindow:
             guard let count = frame.payload.firstNumber, window.acceptGrant(Int(clamping: count)) else {
                 throw .malformed
             }
-            // A grant of 0 means that the client is gone. Do not act on that while an ack or reject may still be unread
-            // behind earlier publishes, because a delivery that the client has settled must not be requeued.
+            // A grant of 0 means that the client is gone. Its acks or rejects may still be unread behind earlier
+            // publishes. In that case do not mark it as gone, because a settled delivery must not be requeued.
             if count == 0 {
                 let maySettleMore = connection.heldBackBytes != 0 || hasUnreadSettlement
                 connection.isClientGone = !maySettleMore
@@ -142,6 +142,7 @@ final class RelayEnd: Transport {
     /// becomes `Relay.homeIndex` at the other end.
     private func sendOutbox() {
         while window.sendable > 0, !outbox.isEmpty {
+            // This outbox holds only encoded frames, so it never waits for the disk and never calls `ready`.
             let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})
             window.sent(bytes.count)
             relays.member.write(.relayBytes, number, to: peer) {

@@ -18,7 +18,7 @@ struct RelayWindow {
 
     /// Adds a grant from the other end to `sendable`. Returns false if the grant exceeds the bytes in flight.
     mutating func acceptGrant(_ count: Int) -> Bool {
-        guard count <= Limits.relayWindowBytes - sendable else { return false }
+        guard count <= underWay else { return false }
         sendable += count
         return true
     }

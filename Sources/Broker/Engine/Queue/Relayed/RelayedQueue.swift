@@ -58,6 +58,7 @@ final class RelayedQueue {
     /// - Parameters:
     ///   - channel: The publishing channel; nil if the node itself publishes.
     ///   - number: The publish's sequence number in confirm mode. The home's answer confirms or refuses it.
+    ///   - kind: What a full queue does with the message. It is passed on only if the node itself publishes.
     func publish(
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], from channel: Channel?,
         number: UInt64?, kind: PublishKind
@@ -72,7 +73,8 @@ final class RelayedQueue {
         }
         let relayChannel = relay.channel(for: channel)
         for queue in queues { relay.requireMetadata(for: queue) }
-        // Confirm mode cannot be turned off, so every publish that the home will confirm has a number to record here.
+        // The home's confirms are matched to the client's numbers by counting, which works because a channel in
+        // confirm mode stays in it and numbers every publish.
         if let number {
             expectConfirm(number, for: queues, on: relayChannel)
         }
@@ -146,7 +148,7 @@ final class RelayedQueue {
             return node.scheduleTask(
                 .control { node in
                     node.answerControl(request, failure)
-                    return true
+                    return true  // The task is finished.
                 })
         }
         relayChannel.question = RelayChannel.Question(queue: queue, relayed: self, origin: .control(request))
@@ -254,6 +256,7 @@ final class RelayedQueue {
         case .purgeQueue: relay.send(QueuePurge(queue: queue.name), on: relayChannel)
         case .get(_, let noAck): relay.send(BasicGet(queue: queue.name, noAck: noAck), on: relayChannel)
         case .consume(_, var consume, let prefetch):
+            // Only a client's channel asks to consume, so there is always a client here.
             guard let client else { return .done }
             setPrefetch(prefetch, on: relayChannel, of: relay)
             relayChannel.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
@@ -283,7 +286,7 @@ final class RelayedQueue {
 
     /// Retries a request at the current leader, once this node has applied the metadata up to an index.
     func askAgain(_ request: NodeRequest, from origin: Origin, after index: UInt64 = 0) {
-        // The queue is already deleted. Do not retry the deletion, because a new queue may have the same name by now.
+        // Do not retry the deletion of a queue that is already deleted, because a new queue may have its name by now.
         if queue.isDeleted, case .deleteQueue = request { return node.answer(origin, .removed(messages: 0)) }
         // If the queue is deleted or is local by now, submit the request at once, because nothing would resume it if it
         // were postponed.
@@ -296,8 +299,8 @@ final class RelayedQueue {
 
     /// Retries or answers a request whose home went down before replying.
     func retryOrFail(_ question: RelayChannel.Question) {
-        let hasMoved = queue.isDeleted || queue.relayed !== self
-        if let request = question.request, hasMoved || hasSuccessor {
+        let isDeletedOrMoved = queue.isDeleted || queue.relayed !== self
+        if let request = question.request, isDeletedOrMoved || hasSuccessor {
             return askAgain(request, from: question.origin)
         }
         // A `basic.cancel` succeeds, because the consumer has ended with its home.

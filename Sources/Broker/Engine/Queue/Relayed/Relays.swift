@@ -53,12 +53,12 @@ final class Relays {
 
     /// The relay for the control plane's requests in a virtual host, opened on first use; nil while the home is down.
     func relay(ofControlIn host: String, to home: UInt32) -> Relay? {
-        let name = "\(home) \(host)"
-        if let existingRelay = forControl[name].flatMap({ own[$0] }) { return existingRelay }
+        let key = "\(home) \(host)"
+        if let number = forControl[key], let openRelay = own[number] { return openRelay }
         let client = RelayClient(
             virtualHost: host, user: "", peer: "control of \(node.configuration.name)", local: "")
         let relay = open(to: home, owner: nil, for: client)
-        forControl[name] = relay?.number
+        forControl[key] = relay?.number
         return relay
     }
 
@@ -179,10 +179,11 @@ final class Relays {
         attachAt = nil
         let pendingQueues = queuesToReattach.sorted { $0.key < $1.key }
         queuesToReattach = [:]
-        for (id, index) in pendingQueues {
+        for (id, requiredMetadataIndex) in pendingQueues {
             guard let queue = node.queue(id: id), let relayed = queue.relayed else { continue }
-            guard index <= node.topology.index else {
-                attachLater(to: queue, after: index)
+            let hasMetadataCaughtUp = requiredMetadataIndex <= node.topology.index
+            guard hasMetadataCaughtUp else {
+                attachLater(to: queue, after: requiredMetadataIndex)
                 continue
             }
             // A consumer that came over a relay is moved by its client's own node.

@@ -8,9 +8,9 @@ final class TopicTrie {
         let id: Int
         /// Whether the branch stands for `#`, which matches any number of words.
         let isHash: Bool
-        /// The child branches: `anyWord` for `*`, `anyWords` for `#`, and `children` for literal words, by word number.
-        @exclusivity(unchecked) var anyWord: Branch?
-        @exclusivity(unchecked) var anyWords: Branch?
+        /// The child branches: one for `*`, one for `#`, and `children` for literal words, by word number.
+        @exclusivity(unchecked) var starChild: Branch?
+        @exclusivity(unchecked) var hashChild: Branch?
         @exclusivity(unchecked) var children: [Int: Branch] = [:]
         /// The numbers of the bindings whose pattern ends at this branch, in ascending order.
         @exclusivity(unchecked) var numbers: [UInt64] = []
@@ -23,20 +23,20 @@ final class TopicTrie {
             self.isHash = isHash
         }
 
-        var isUnused: Bool { children.isEmpty && anyWord == nil && anyWords == nil && numbers.isEmpty }
+        var isUnused: Bool { children.isEmpty && starChild == nil && hashChild == nil && numbers.isEmpty }
 
         subscript(word: Int) -> Branch? {
             get {
                 switch word {
-                case TopicTrie.star: anyWord
-                case TopicTrie.hash: anyWords
+                case TopicTrie.star: starChild
+                case TopicTrie.hash: hashChild
                 default: children[word]
                 }
             }
             set {
                 switch word {
-                case TopicTrie.star: anyWord = newValue
-                case TopicTrie.hash: anyWords = newValue
+                case TopicTrie.star: starChild = newValue
+                case TopicTrie.hash: hashChild = newValue
                 default: children[word] = newValue
                 }
             }
@@ -81,12 +81,12 @@ final class TopicTrie {
     deinit { forgetStates() }
 
     /// Adds the binding with this number, and creates any branches that its pattern needs.
-    func insert(_ number: UInt64, pattern: [UInt8]) {
+    func insert(_ bindingNumber: UInt64, pattern: [UInt8]) {
         forgetStates()
         var branch = root
         for word in Self.splitWords(pattern) {
             // A word that no pattern has used before gets the next free number. The wildcards have negative numbers.
-            let wordNumber = self.number(of: word) ?? lastWordNumber + 1
+            let wordNumber = number(of: word) ?? lastWordNumber + 1
             let isLiteralWord = wordNumber > 0
             if isLiteralWord { words[word, default: (wordNumber, 0)].count += 1 }
             lastWordNumber = max(lastWordNumber, wordNumber)
@@ -99,20 +99,20 @@ final class TopicTrie {
                 branch = next
             }
         }
-        branch.numbers.append(number)
+        branch.numbers.append(bindingNumber)
     }
 
-    func remove(_ number: UInt64, pattern: [UInt8]) {
+    func remove(_ bindingNumber: UInt64, pattern: [UInt8]) {
         forgetStates()
         var path: [(parent: Branch, word: Int)] = []
         var branch = root
         for word in Self.splitWords(pattern) {
-            guard let wordNumber = self.number(of: word), let next = branch[wordNumber] else { return }
+            guard let wordNumber = number(of: word), let next = branch[wordNumber] else { return }
             path.append((branch, wordNumber))
             branch = next
         }
         releaseWords(of: pattern)
-        branch.numbers.remove(ascending: number)
+        branch.numbers.remove(ascending: bindingNumber)
         // Prune the branches that no pattern needs any more, from the leaf upwards.
         while branch.isUnused, let (parent, word) = path.popLast() {
             parent[word] = nil
@@ -194,7 +194,7 @@ final class TopicTrie {
             while let branch = next, branch.lastSearch != searchCount {
                 branch.lastSearch = searchCount
                 reachedBranches.append(branch)
-                next = branch.anyWords
+                next = branch.hashChild
             }
         }
         return reachedBranches
@@ -208,7 +208,7 @@ final class TopicTrie {
         for branch in branches {
             if branch.isHash { reachedBranches.append(branch) }
             if let next = branch.children[word] { reachedBranches.append(next) }
-            if let next = branch.anyWord { reachedBranches.append(next) }
+            if let next = branch.starChild { reachedBranches.append(next) }
         }
         return reachedBranches
     }

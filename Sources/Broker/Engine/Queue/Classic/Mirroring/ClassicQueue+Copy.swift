@@ -26,6 +26,7 @@ extension ClassicQueue {
             expiry: expiry)
         sorted.insert(entry)
         addBytes(of: entry)
+        // The message may have been inserted at a position that eviction from memory has already passed.
         revisitForEviction(entry)
         return mustJournal
     }
@@ -70,7 +71,8 @@ extension ClassicQueue {
     func beginCopyAnew() {
         discardReady()
         deliveredUpTo = 0
-        if node.store.journal.keepsBytes, queue.isDurable { node.store.journalNewBeginning(of: queue) }
+        let hasJournal = node.store.journal.keepsBytes
+        if hasJournal, queue.isDurable { node.store.journalNewBeginning(of: queue) }
     }
 
     func leaderDelivered(upTo arrival: UInt64) { deliveredUpTo = max(deliveredUpTo, arrival) }

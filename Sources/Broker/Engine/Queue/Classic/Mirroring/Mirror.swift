@@ -30,8 +30,8 @@ final class Mirror {
     private var lastApplied: UInt64 = 0
     /// The last operation that may be acknowledged, because it is on disk or need not be.
     private var lastSafe: UInt64 = 0
-    /// The number of disk writes that have not completed yet.
-    private var pendingWrites = 0
+    /// The number of acknowledgements that still wait for the disk.
+    private var pendingDiskWaits = 0
     /// Whether the copy has written to the journal since `acknowledge` last started to wait for the disk.
     private var hasUnawaitedWrites = false
     private var isAcknowledgementScheduled = false
@@ -84,7 +84,8 @@ final class Mirror {
     private func begin(_ begin: MirrorBegin) {
         lastApplied = begin.operation
         lastSafe = 0
-        pendingWrites = 0
+        pendingDiskWaits = 0
+        // The leader lists the messages that it holds only for a mirror that is in sync.
         if let leaderRanges = begin.held {
             let missingRanges = copy.keepOnly(leaderRanges)
             hasUnawaitedWrites = true
@@ -175,16 +176,16 @@ final class Mirror {
     /// Acknowledges the operations applied so far. If they or earlier operations wrote to the journal and the disk has
     /// not finished, the acknowledgement waits for it.
     private func acknowledge() {
-        guard hasUnawaitedWrites || pendingWrites > 0 else { return markSafe(lastApplied) }
+        guard hasUnawaitedWrites || pendingDiskWaits > 0 else { return markSafe(lastApplied) }
         hasUnawaitedWrites = false
-        pendingWrites += 1
+        pendingDiskWaits += 1
         node.store.whenDurable(.mirrored(self, session: header.session, operation: lastApplied))
     }
 
     /// Called when everything up to `operation` is on disk. Ignored if `session` has ended meanwhile.
     func durable(_ session: UInt64, _ operation: UInt64) {
         guard session == header.session else { return }
-        pendingWrites -= 1
+        pendingDiskWaits -= 1
         markSafe(operation)
     }
 

@@ -8,8 +8,8 @@ extension MirrorLeader {
         if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
         if wantsSync { beginSync() }
         var kinds: [MirrorChange.Kind] = []
-        for home in mirroring.mirrors where shouldRemoveMirror(on: home.node, at: time) {
-            kinds.append(.lost(home.node))
+        for mirror in mirroring.mirrors where shouldRemoveMirror(on: mirror.node, at: time) {
+            kinds.append(.lost(mirror.node))
         }
         // No new mirror may be listed as in sync while an unfinished transaction keeps operations from being sent.
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {

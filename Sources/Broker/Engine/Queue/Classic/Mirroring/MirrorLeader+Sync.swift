@@ -21,6 +21,7 @@ extension MirrorLeader {
     /// Queues an older message for sending to a mirror that is being synchronised. This is not a new change of the
     /// queue, so it reuses the number of the last operation.
     func send(_ entry: QueueEntry, to session: MirrorSession) {
+        // The session releases the record once it has sent or discarded the message.
         node.store.memory.retain(entry.record)
         session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
         noteSending()
@@ -29,7 +30,8 @@ extension MirrorLeader {
     /// Adds an operation that changes nothing, and returns its number. A mirror that acknowledges this marker has all
     /// earlier operations.
     func appendMarker() -> UInt64 {
-        // The marker is a repeated `delivered` operation, which has no effect on a mirror.
+        // The marker is a repeated `delivered` operation, which has no effect on a mirror. Setting this flag makes
+        // `flushPendingChanges` add one.
         hasUnsentDeliveries = true
         flushPendingChanges()
         noteSending()

@@ -83,7 +83,7 @@ final class MirrorLeader {
         epoch = mirroring.epoch
         let held = classic.heldRanges
         if !held.isEmpty, !mirroring.inSync.isEmpty { phase = .comparing(held: held) }
-        for home in mirroring.inSync { openSession(with: home.node, isAwaitedByConfirms: true) }
+        for mirror in mirroring.inSync { openSession(with: mirror.node, isAwaitedByConfirms: true) }
     }
 
     var queue: Queue { classic.queue }
@@ -113,6 +113,7 @@ final class MirrorLeader {
 
     /// Starts to send a new mirror the messages from before it joined. Only one mirror is synchronised at a time.
     func beginSync() {
+        // A mirror that confirms wait for needs no synchronisation: it is in sync, or about to be listed as such.
         func needsSync(_ session: MirrorSession) -> Bool {
             session.phase == .streaming && session.hasAnswered && session.isBehind && !session.isAwaitedByConfirms
         }
@@ -180,7 +181,8 @@ final class MirrorLeader {
         session.silentSinceHeartbeat = mirrors.member.heartbeats
         let begin: MirrorBegin
         if session.isAwaitedByConfirms {
-            // A mirror in sync keeps its messages, and reports which of the leader's messages it lacks.
+            // A mirror in sync keeps its messages, and reports which of the leader's messages it lacks. Its
+            // session was opened when this leader took over, so it is sent every operation from the first.
             session.phase = .comparing
             var heldRanges: [ClosedRange<UInt64>] = []
             if case .comparing(let held) = phase { heldRanges = held }
@@ -216,7 +218,7 @@ final class MirrorLeader {
         failed.removeAll { !mirroring.isMirror($0) }
         failedInSync.removeAll { !mirroring.isMirror($0) }
         silentMirrors.removeAll { !mirroring.isMirror($0) }
-        for home in mirroring.inSync { session(home.node)?.isAwaitedByConfirms = true }
+        for mirror in mirroring.inSync { session(mirror.node)?.isAwaitedByConfirms = true }
         openMissingSessions()
         // Confirms and deliveries may have been waiting only for a mirror that has now been removed.
         releaseWaiters()
@@ -269,6 +271,8 @@ final class MirrorLeader {
         append(entry)
     }
 
+    /// Queues a message for every mirror as the operation `lastOperation`. Each session holds its own reference to the
+    /// message's record.
     private func append(_ entry: QueueEntry) {
         for session in sessions {
             node.store.memory.retain(entry.record)
@@ -412,6 +416,7 @@ final class MirrorLeader {
                 session.write(
                     below: limit, into: &bytes, in: node,
                     ready: { [self] in
+                        // The write stopped at a chunk that was only on disk, and can now continue.
                         session.chunkWasRead()
                         noteSending()
                     })
@@ -474,7 +479,8 @@ final class MirrorLeader {
         }
         noteSending()
         releaseWaiters()
-        // A new mirror may now be ready to be synchronised, or to be listed as in sync.
+        // A new mirror can be synchronised after its first answer. It can be listed as in sync once it has acknowledged
+        // its `inSyncOperation`.
         let mayHaveAdvanced = isFirstAnswer || session.inSyncOperation != nil
         if mayHaveAdvanced, let mirroring, !mirroring.isInSync(session.node) { mirrors.scheduleReview() }
         if sync?.session === session { continueSync() }

@@ -99,8 +99,8 @@ final class MirrorSession {
         }
     }
 
-    /// Records that the mirror has acknowledged everything up to `operation`. Returns false if that is beyond the
-    /// leader's latest operation.
+    /// Records that the mirror has acknowledged everything up to `operation`. `latestOperation` is the leader's latest
+    /// one, and serves only as a check: an acknowledgement beyond it is ignored, and false is returned.
     func acknowledge(_ operation: UInt64, through latestOperation: UInt64) -> Bool {
         guard operation <= latestOperation else { return false }
         hasAnswered = true
@@ -112,12 +112,13 @@ final class MirrorSession {
         return true
     }
 
-    /// Counts all operations that have been sent as acknowledged.
+    /// Counts all operations that have been sent as acknowledged. If nothing is waiting to be sent, that is every
+    /// operation up to the leader's `latestOperation`.
     func acknowledgeSent(through latestOperation: UInt64) {
         guard phase == .streaming else { return }
         var lastSentOperation = latestOperation
         if let firstUnsent = items.first {
-            // `max` prevents an underflow, because the messages from `prepend` have operation number 0.
+            // `max` prevents an underflow, because the leader prepends missing messages as operation 0.
             lastSentOperation = max(firstUnsent.operation, 1) - 1
         }
         acknowledged = max(acknowledged, lastSentOperation)
@@ -131,7 +132,7 @@ final class MirrorSession {
         guard phase == .streaming, let nextItem = items.first, nextItem.operation < limit, !isFetchingChunk else {
             return false
         }
-        // Finish a partly sent message even if that exceeds the limit, because the mirror acknowledges it only once it
+        // Finish a partly sent message even if the window is full, because the mirror acknowledges it only once it
         // has all its chunks.
         return inFlightBytes < Limits.mirrorWindowBytes || isMessagePartlySent
     }
@@ -170,9 +171,9 @@ final class MirrorSession {
                 bytes.appendNumber(range.lowerBound)
                 bytes.appendNumber(range.upperBound)
             }
-        case .delivered(let arrival):
+        case .delivered(let lastArrivalNumber):
             writeOperationHeader(.delivered)
-            bytes.appendNumber(arrival)
+            bytes.appendNumber(lastArrivalNumber)
         case .message(let record, let sequence, let wallExpiry, let flags):
             let memory = UnsafeRawPointer(node.store.memory.bytes(of: record))
             let shape = MessageRecord.shape(of: memory)
@@ -191,7 +192,8 @@ final class MirrorSession {
                 writeOperationHeader(.chunk)
                 bytes.appendNumber(UInt32(chunk.count))
                 bytes += chunk
-                guard advanceChunk(of: shape) else { return false }
+                let wasLastChunk = advanceChunk(of: shape)
+                guard wasLastChunk else { return false }
             }
             node.store.release(record)
         }

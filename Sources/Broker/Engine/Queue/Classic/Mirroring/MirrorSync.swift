@@ -14,7 +14,7 @@ final class MirrorSync {
     private var copiedSequences: Set<UInt64> = []
     /// The deliveries that `sendUnacked` must skip, because clients have settled or requeued them since the
     /// synchronisation began. A requeued message is sent as a ready one instead, unless it has been purged.
-    private var settledSequences: Set<UInt64> = []
+    private var noLongerUnacked: Set<UInt64> = []
     /// The sequence up to which the ready messages have been sent.
     private var scannedUpTo: UInt64 = 0
     /// Whether the synchronisation is waiting for a disk read, or for the search of the unacknowledged deliveries.
@@ -100,6 +100,7 @@ final class MirrorSync {
     /// Sends the messages that clients hold unacknowledged, and those that wait to be dead-lettered. Those that are
     /// only on disk are collected first, and then read together.
     private func sendUnacked() {
+        // The search counts as a read, so that `proceed` waits for it.
         isReading = true
         var coldEntries: [QueueEntry] = []
         // Visiting the deliveries takes several ticks. A message that is in memory is sent at once, because it may be
@@ -113,7 +114,7 @@ final class MirrorSync {
         }
         node.visitUnacked(
             { [self] _, entry, entryQueue, _, _ in
-                // Skip the deliveries of other queues, and those that an earlier leader made.
+                // Skip the deliveries of other queues, those from an earlier term, and those that another node made.
                 if entryQueue === queue, !queue.isStale(entry), !entry.isRelayed { sendOrCollect(entry) }
                 return nil
             },
@@ -122,7 +123,7 @@ final class MirrorSync {
                 guard !isOver else { return }
                 // Skip messages that arrived after the mirror joined, or that clients have settled meanwhile.
                 coldEntries.removeAll {
-                    $0.arrival > session.lastArrivalBeforeJoin || settledSequences.contains($0.sequence)
+                    $0.arrival > session.lastArrivalBeforeJoin || noLongerUnacked.contains($0.sequence)
                 }
                 readUnacked(coldEntries)
             })
@@ -133,13 +134,14 @@ final class MirrorSync {
     /// message counts as a disk failure.
     private func readUnacked(_ entries: [QueueEntry]) {
         readAttempts += 1
+        let isLastAttempt = readAttempts >= Self.maxReadAttempts
         readAndSend(
-            entries, isMissingAFailure: readAttempts >= Self.maxReadAttempts,
-            currentEntry: { [self] entry in settledSequences.contains(entry.sequence) ? nil : entry }
+            entries, isMissingAFailure: isLastAttempt,
+            currentEntry: { [self] entry in noLongerUnacked.contains(entry.sequence) ? nil : entry }
         ) { [self] foundAll in
-            guard foundAll || readAttempts >= Self.maxReadAttempts else { return }
+            guard foundAll || isLastAttempt else { return }
             hasSentAllUnacked = true
-            settledSequences = []
+            noLongerUnacked = []
         }
         // If nothing had to be read from disk, the completion handler above is not called, so finish this step here.
         if !isReading {
@@ -204,7 +206,7 @@ final class MirrorSync {
     }
 
     /// Returns the in-memory entry of a message that was read from disk; nil if the journal does not have the message
-    /// at that location.
+    /// at that location. With `isMissingAFailure`, a missing message is also reported as a failure of the store.
     private func warmed(
         _ entry: QueueEntry, from fetch: JournalFetch, _ index: Int, isMissingAFailure: Bool
     ) -> QueueEntry? {
@@ -229,8 +231,9 @@ final class MirrorSync {
     /// through `requeuedEntries`.
     func returned(_ entry: QueueEntry) {
         // The message is no longer unacknowledged, so `sendUnacked` must skip it.
-        if !hasSentAllUnacked { settledSequences.insert(entry.sequence) }
+        if !hasSentAllUnacked { noLongerUnacked.insert(entry.sequence) }
         guard entry.isCold else { return sendIfMissing(entry) }
+        // The mirror already has the message if it arrived after the mirror joined, or if it has been copied.
         guard entry.arrival <= session.lastArrivalBeforeJoin, !copiedSequences.contains(entry.sequence) else { return }
         // The message is ready again, but the scan of the ready messages may already have passed its position.
         requeuedEntries.append(entry)
@@ -240,7 +243,7 @@ final class MirrorSync {
     /// Called when a message has left the queue. It no longer counts as copied, and `sendUnacked` must not send it.
     func ended(_ sequence: UInt64) {
         copiedSequences.remove(sequence)
-        if !hasSentAllUnacked { settledSequences.insert(sequence) }
+        if !hasSentAllUnacked { noLongerUnacked.insert(sequence) }
     }
 
     /// Called when the messages in `ranges` have been purged. They no longer count as copied.

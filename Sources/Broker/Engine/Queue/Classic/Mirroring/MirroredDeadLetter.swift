@@ -7,7 +7,7 @@ internal import WarrenJournal
 /// queues.
 final class MirroredDeadLetter {
     private let sequence: UInt64
-    private let queue: Queue
+    private let sourceQueue: Queue
     private let leader: MirrorLeader
     /// The dead letter. This object holds a reference to its record, in case it must be published again.
     private let letter: Publish
@@ -20,7 +20,7 @@ final class MirroredDeadLetter {
 
     init(of sequence: UInt64, in leader: MirrorLeader, as letter: Publish, commit: TransactionEnd?) {
         self.sequence = sequence
-        queue = leader.queue
+        sourceQueue = leader.queue
         self.leader = leader
         self.letter = letter
         pendingTargets = leader.node.mirrorsAwaited(letter.queues)
@@ -57,7 +57,7 @@ final class MirroredDeadLetter {
     private func commitLetterAgain(in node: Node) {
         // If the source queue has a new leader too, that leader still has the original message, so no dead letter is
         // needed.
-        guard queue.isLocal, let target = currentTarget?.queue else {
+        guard sourceQueue.isLocal, let target = currentTarget?.queue else {
             pendingTargets = []
             return stepEnded(isDone: true)
         }

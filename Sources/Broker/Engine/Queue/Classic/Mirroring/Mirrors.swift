@@ -20,7 +20,7 @@ final class Mirrors {
     /// When each change was last proposed to the metadata, so that it is not proposed again too soon.
     private var requestedAt: [MirrorChange: UInt64] = [:]
     /// For each other node, the time after which a missing connection means that the node is down.
-    private var downFrom: [UInt32: UInt64]
+    private var graceEnds: [UInt32: UInt64]
     /// Other nodes that were stopped cleanly, with their incarnations.
     private var cleanlyStopped: [QueueHome] = []
     /// The leaders and the mirrors that have something to send at the end of this tick.
@@ -47,7 +47,7 @@ final class Mirrors {
         lastSession = member.configuration.incarnation << 32
         // Give the other nodes time to connect before they count as down.
         let graceEnd = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
-        downFrom = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, graceEnd) })
+        graceEnds = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, graceEnd) })
     }
 
     /// A session number that this node has never used, not even before a restart.
@@ -61,7 +61,7 @@ final class Mirrors {
     /// Whether a peer counts as down. Just after this node has started, peers get a grace period in which to connect.
     func isDown(_ peer: UInt32, at time: UInt64) -> Bool {
         guard !member.isUp(peer) else { return false }
-        let graceEnd = downFrom[peer] ?? 0
+        let graceEnd = graceEnds[peer] ?? 0
         return graceEnd <= time
     }
 
@@ -89,7 +89,8 @@ final class Mirrors {
     /// Called when a node has gone down. Discards its waiting frames, and ends all sessions with it. The review that
     /// follows replaces it as a mirror or a leader.
     func peerDown(_ peer: UInt32) {
-        downFrom[peer] = node.now.nanoseconds
+        // The peer counts as down at once.
+        graceEnds[peer] = node.now.nanoseconds
         for id in waitingFrames.keys.sorted() {
             let otherFrames = waitingFrames[id, default: []].filter { $0.peer != peer }
             waitingFrames[id] = otherFrames.isEmpty ? nil : otherFrames
@@ -177,7 +178,7 @@ final class Mirrors {
     /// Hands a waiting frame to its mirror. Returns false if it refers to metadata that is not applied here yet.
     private func dispatchIfReady(_ frame: WaitingFrame, toQueue id: UInt64) -> Bool {
         frame.payload.withUnsafeBytes { payload in
-            // The header was validated on arrival, so only the index check can fail here.
+            // The header was validated on arrival, so the guard fails only if this node's metadata is behind.
             guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
             do throws(ClusterFrame.Failure) {
                 try dispatch(frame.kind, id, payload, header, from: frame.peer)
@@ -231,8 +232,9 @@ final class Mirrors {
 
     // MARK: Deliveries
 
-    /// Permanently marks the unacknowledged deliveries as stale that this node made before it lost the leadership of
-    /// their queue. Until now only the `QueueEntry.oddTerm` bit shows that, and it would match again two terms later.
+    /// Puts a permanent mark on stale deliveries: the unacknowledged ones from a queue that this node has stopped
+    /// leading since it made them. Without the mark, only their `QueueEntry.oddTerm` bit shows that they are stale.
+    /// That bit alternates with each term, so they would look current again two terms later.
     func disownDeliveries() {
         // A pass over all deliveries takes several ticks. One that is under way may have passed the newly stale
         // deliveries, so request another.
@@ -304,8 +306,8 @@ final class Mirrors {
     }
 
     /// The change that promotes a mirror after a queue's leader has failed. Nil if the leader does not count as down
-    /// yet, or if no mirror can take over. Also nil until the metadata has recorded the start of the mirror's node,
-    /// because that start may have lost its data.
+    /// yet, or if no mirror can take over. Also nil until the metadata has recorded the latest start of the mirror's
+    /// node, because only then is it known whether that node still has its data.
     private func promotion(for queue: Queue, _ mirroring: QueueMirroring, at time: UInt64) -> MirrorChange? {
         guard isDown(mirroring.leader.node, at: time), let newLeader = successor(in: mirroring, of: queue),
             member.metadata.applied.hasStarted(newLeader)

@@ -48,8 +48,9 @@ extension Node {
         guard let cluster, queue.mayBeMirrored else { return }
         // The mirrors chosen with the declaration are in sync from the start, because the queue is still empty.
         if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {
+            let declarationIndex = queue.id
             queue.mirroringChanged(
-                to: QueueMirroring(leader: home, index: queue.id, inSync: queue.settings.mirrors))
+                to: QueueMirroring(leader: home, index: declarationIndex, inSync: queue.settings.mirrors))
         }
         if queue.mirrorPolicy != nil { cluster.mirrors.scheduleReview() }
     }

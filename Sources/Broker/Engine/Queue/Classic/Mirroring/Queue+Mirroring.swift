@@ -40,7 +40,7 @@ extension Queue {
         case (let classic?, true) where old?.epoch != new.epoch:
             // This node leads again in a new epoch. Another node may have led the queue in between and delivered
             // messages, so mark all as redelivered.
-            classic.endLeading(isDone: false)
+            classic.endLeading(confirmsSucceed: false)
             classic.markAllRedelivered()
             beginMirroring()
         case (let classic?, true):
@@ -48,10 +48,10 @@ extension Queue {
             if let old { node.recordMirrors(of: self, old, new) }
             lead(classic, in: mirrors)
         case (nil, false):
-            // This node was not the leader and still is not. Its consumers are reattached even if the leader has only
-            // restarted.
+            // This node was not the leader and still is not.
             if old?.leader.node != new.leader.node { switchLeader(to: new.leader.node) }
             follow(in: mirrors)
+            // `leader` also differs if the same node has only restarted, and consumers are reattached then too.
             if old?.leader != new.leader { reattachConsumers() }
         }
     }
@@ -73,7 +73,7 @@ extension Queue {
             leader.mirroringChanged()
             if mirroring.isMirrored { return }
             // The last mirror has been removed.
-            classic.endLeading(isDone: true)
+            classic.endLeading(confirmsSucceed: true)
             node.topology.invalidateRoutes()
         } else if mirroring.isMirrored {
             classic.mirrorLeader = MirrorLeader(classic, mirroring, in: mirrors)
@@ -97,7 +97,7 @@ extension Queue {
     /// because the new leader's copy is authoritative. It then becomes a mirror if the metadata says so, and the
     /// consumers move to the new leader.
     private func standDown(_ classic: ClassicQueue, for leader: UInt32, in mirrors: Mirrors) {
-        classic.endLeading(isDone: false)
+        classic.endLeading(confirmsSucceed: false)
         markDeliveriesStale(in: mirrors)
         classic.discardReady()
         classic.dropRejected()
@@ -111,6 +111,7 @@ extension Queue {
     /// Cancels the consumers of other nodes' clients, so that their nodes move them to the new leader.
     private func cancelConsumersOfOtherNodes() {
         for consumer in subscribed where consumer.channel.connection.isRelay {
+            // The queue still exists, but the consumer is cancelled in the same way as after a deletion.
             consumer.channel.queueDeleted(under: consumer)
             node.noteDirty(consumer.channel.connection)
         }
@@ -119,6 +120,7 @@ extension Queue {
     /// Marks the unacknowledged deliveries as belonging to an earlier leader, so that settling them has no effect on
     /// the queue; see `isStale`.
     private func markDeliveriesStale(in mirrors: Mirrors) {
+        // The bit that is flipped below would match again two terms later, so also mark the deliveries permanently.
         if unackedCount > 0 { mirrors.disownDeliveries() }
         // Stale deliveries are counted in `relayedUnacked`, together with those that other nodes have made.
         relayedUnacked += unackedCount
@@ -137,6 +139,7 @@ extension Queue {
         switchLeader(to: node.number)
         // The old leader may have delivered any of the messages without telling this mirror.
         copy.markAllRedelivered()
+        // The messages that the old leader reported as possibly delivered, and that are now ready again.
         let requeued = copy.readyCount(through: copy.deliveredUpTo)
         // A mirror neither tracks expiry nor reads ahead, so start both afresh.
         copy.hasExpiring = copy.readyCount > 0
@@ -158,7 +161,7 @@ extension Queue {
 
     /// Stops leading or mirroring a queue that has been deleted, and answers the requests that waited for the deletion.
     func endMirroring() {
-        stored?.endLeading(isDone: true)
+        stored?.endLeading(confirmsSucceed: true)
         stored?.mirror.take()?.end()
         let pendingDeletions = deletionsAwaited
         deletionsAwaited = []
@@ -170,8 +173,10 @@ extension Queue {
     @inline(__always)
     func isStale(_ entry: QueueEntry) -> Bool {
         guard mirroring != nil, !isDeleted else { return false }
+        // `termFlag` flips whenever this node stops leading, and a delivery keeps the value that it was made under.
         let deliveryTermFlag = entry.flags & QueueEntry.oddTerm
-        return !isLocal || deliveryTermFlag != termFlag
+        let isLedElsewhere = !isLocal
+        return isLedElsewhere || deliveryTermFlag != termFlag
     }
 
     // MARK: Consumers
@@ -188,6 +193,7 @@ extension Queue {
     /// Called when a consumer has been accepted. The queue's leader may have changed meanwhile, so this attaches the
     /// consumer to the current leader only. A consumer of another node's client is skipped, because that node moves it.
     func accepted(_ consumer: Consumer) {
+        // There is nothing to move if this node is the leader, or if the consumer does not survive a failover.
         guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
             return
         }
@@ -204,6 +210,7 @@ extension Queue {
             if keeps(consumer) {
                 relayed.attach(consumer)
             } else {
+                // The queue still exists, but the consumer is cancelled in the same way as after a deletion.
                 consumer.channel.queueDeleted(under: consumer)
                 node.noteDirty(consumer.channel.connection)
             }
@@ -213,10 +220,10 @@ extension Queue {
 }
 
 extension ClassicQueue {
-    /// Stops leading the queue's mirrors. `isDone` says whether the waiting confirms and commits succeed; see
+    /// Stops leading the queue's mirrors. The waiting commits succeed or fail together with the waiting confirms; see
     /// `MirrorLeader.end`.
-    fileprivate func endLeading(isDone: Bool) {
-        mirrorLeader?.end(isDone: isDone)
+    fileprivate func endLeading(confirmsSucceed: Bool) {
+        mirrorLeader?.end(isDone: confirmsSucceed)
         mirrorLeader = nil
     }
 }

@@ -10,18 +10,19 @@ struct HeldDeliveries: ~Copyable {
         /// The storage for the block's deliveries; nil once all of them have been removed.
         var entries: UnsafeMutablePointer<QuorumEntry>?
         /// Bit `i` is set while the delivery in slot `i` is held.
-        var bits: UInt32 = 0
+        var heldSlots: UInt32 = 0
     }
 
     /// A sequence shifted right by this many bits is its block's number. The bits shifted out are its slot.
-    private static var shift: UInt64 { 5 }
+    private static var slotBitCount: UInt64 { 5 }
     private static var slotCount: Int { 32 }
+    private static var slotMask: UInt64 { UInt64(slotCount - 1) }
     /// The number of empty blocks that may accumulate before they are removed.
     private static var maxEmptyBlocks: Int { 64 }
 
-    /// The blocks, sorted by number. All blocks before index `first` are empty, and later ones may be too.
+    /// The blocks, sorted by number. All blocks before `firstUsedIndex` are empty, and later ones may be too.
     private var blocks: ContiguousArray<Block> = []
-    private var first = 0
+    private var firstUsedIndex = 0
     private var emptyBlockCount = 0
     /// The storage of one emptied block, kept for the next block to save an allocation.
     private var spare: UnsafeMutablePointer<QuorumEntry>?
@@ -42,14 +43,14 @@ struct HeldDeliveries: ~Copyable {
     /// Adds a delivery. Its sequence must be higher than that of every delivery added so far.
     @inline(__always)
     mutating func append(_ entry: QuorumEntry, _ sequence: UInt64) {
-        let blockNumber = sequence >> Self.shift
+        let blockNumber = sequence >> Self.slotBitCount
         let belongsInLastBlock = !blocks.isEmpty && blocks[blocks.count &- 1].number == blockNumber
         let fitsLastBlock = belongsInLastBlock && blocks[blocks.count &- 1].entries != nil
         if !fitsLastBlock { addBlock(blockNumber) }
-        let slot = Int(sequence & UInt64(Self.slotCount - 1))
+        let slot = Int(sequence & Self.slotMask)
         let lastIndex = blocks.count &- 1
         blocks[lastIndex].entries?[slot] = entry
-        blocks[lastIndex].bits |= 1 << UInt32(slot)
+        blocks[lastIndex].heldSlots |= 1 << UInt32(slot)
         count &+= 1
     }
 
@@ -63,9 +64,9 @@ struct HeldDeliveries: ~Copyable {
             return nil
         }
         sequence = self.sequence(inBlockAt: blockIndex, slot: slot) + 1
-        blocks[blockIndex].bits &= ~(1 << UInt32(slot))
+        blocks[blockIndex].heldSlots &= ~(1 << UInt32(slot))
         count &-= 1
-        if blocks[blockIndex].bits == 0 { freeBlock(at: blockIndex) }
+        if blocks[blockIndex].heldSlots == 0 { freeBlock(at: blockIndex) }
         return entry
     }
 
@@ -81,32 +82,32 @@ struct HeldDeliveries: ~Copyable {
 
     @inline(__always)
     private func sequence(inBlockAt blockIndex: Int, slot: Int) -> UInt64 {
-        (blocks[blockIndex].number << Self.shift) + UInt64(slot)
+        (blocks[blockIndex].number << Self.slotBitCount) + UInt64(slot)
     }
 
     /// The block index and slot of the first delivery in a range of sequences; nil if there is none.
     @inline(__always)
     private func find(from sequence: UInt64, through lastSequence: UInt64) -> (blockIndex: Int, slot: Int)? {
         guard count > 0, sequence <= lastSequence else { return nil }
-        let blockNumber = sequence >> Self.shift
-        var blockIndex = first
+        let blockNumber = sequence >> Self.slotBitCount
+        var blockIndex = firstUsedIndex
         if blocks[blockIndex].number < blockNumber {
             blockIndex = firstBlockIndex(from: blockNumber)
             guard blockIndex < blocks.count else { return nil }
         }
-        var bits = blocks[blockIndex].bits
+        var heldSlots = blocks[blockIndex].heldSlots
         if blocks[blockIndex].number == blockNumber {
             // Ignore the deliveries in this block that come before `sequence`.
-            let firstSlot = UInt32(sequence & UInt64(Self.slotCount - 1))
-            bits &= .max << firstSlot
+            let firstSlot = UInt32(sequence & Self.slotMask)
+            heldSlots &= .max << firstSlot
         }
         // Skip the blocks that hold nothing. The lowest set bit is then the first delivery.
-        while bits == 0 {
+        while heldSlots == 0 {
             blockIndex += 1
             guard blockIndex < blocks.count else { return nil }
-            bits = blocks[blockIndex].bits
+            heldSlots = blocks[blockIndex].heldSlots
         }
-        let slot = bits.trailingZeroBitCount
+        let slot = heldSlots.trailingZeroBitCount
         guard self.sequence(inBlockAt: blockIndex, slot: slot) <= lastSequence else { return nil }
         return (blockIndex, slot)
     }
@@ -114,11 +115,13 @@ struct HeldDeliveries: ~Copyable {
     /// The index of the first block whose number is at least `number`; `blocks.count` if there is none.
     private func firstBlockIndex(from number: UInt64) -> Int {
         // Usually no block in between has been removed, so the index follows from the block's number.
-        let guess = number - blocks[first].number
-        if guess < UInt64(blocks.count - first), blocks[first + Int(guess)].number == number {
-            return first + Int(guess)
+        let guessedOffset = number - blocks[firstUsedIndex].number
+        if guessedOffset < UInt64(blocks.count - firstUsedIndex),
+            blocks[firstUsedIndex + Int(guessedOffset)].number == number
+        {
+            return firstUsedIndex + Int(guessedOffset)
         }
-        var low = first
+        var low = firstUsedIndex
         var high = blocks.count
         while low < high {
             let middle = (low + high) / 2
@@ -148,14 +151,15 @@ struct HeldDeliveries: ~Copyable {
         if spare == nil { spare = blocks[blockIndex].entries } else { blocks[blockIndex].entries?.deallocate() }
         blocks[blockIndex].entries = nil
         emptyBlockCount += 1
-        while first < blocks.count, blocks[first].entries == nil { first += 1 }
-        if first == blocks.count {
-            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxEmptyBlocks)
-            first = 0
+        while firstUsedIndex < blocks.count, blocks[firstUsedIndex].entries == nil { firstUsedIndex += 1 }
+        if firstUsedIndex == blocks.count {
+            let isSmallEnoughToReuse = blocks.count <= Self.maxEmptyBlocks
+            blocks.removeAll(keepingCapacity: isSmallEnoughToReuse)
+            firstUsedIndex = 0
             emptyBlockCount = 0
         } else if emptyBlockCount > Self.maxEmptyBlocks, emptyBlockCount > blocks.count / 2 {
             blocks.removeAll { $0.entries == nil }
-            first = 0
+            firstUsedIndex = 0
             emptyBlockCount = 0
         }
     }

@@ -239,7 +239,8 @@ struct QuorumBatch {
 
     /// Ends the consumers of a node's given incarnation and of all earlier ones. Only the leader sends this command.
     mutating func nodeDown(_ node: UInt32, incarnation: UInt64) {
-        // This command keeps the node's number in the header's size field.
+        // This command keeps the node's number in the header's size field. With the `failure` flag, the requeued
+        // deliveries do not count towards the delivery limit.
         begin(.nodeDown, flags: Flags.failure, size: node)
         bytes.appendNumber(incarnation)
     }

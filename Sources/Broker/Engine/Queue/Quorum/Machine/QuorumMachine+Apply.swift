@@ -57,8 +57,8 @@ extension QuorumMachine {
         let downNode = command.size  // A `nodeDown` command keeps the node's number in this field.
         guard let origin = origin(downNode), origin.incarnation <= lastIncarnation else { return }
         effects.end(origin.consumers)
-        // Deliveries that come back because of a failure do not count towards the delivery limit. Only logs of earlier
-        // versions lack this flag.
+        // Deliveries that come back because of a failure do not count towards the delivery limit. Every `nodeDown`
+        // command has this flag, unless an earlier version of Warren wrote it to the log.
         let isFailure = command.flags & QuorumBatch.Flags.failure != 0
         endConsumers(of: origin, isFailure ? .lost : .client)
         #if PLANTED_FAULTS
@@ -75,7 +75,7 @@ extension QuorumMachine {
     private mutating func applyNodeCommands(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, slot: UInt32, effects: inout QuorumEffects
     ) {
-        // Even a batch that is skipped advances the clock, so deliver and drop messages in every case.
+        // Even a batch that is skipped advances the clock, so every exit calls `serve` to deliver and drop messages.
         guard let origin = registerSender(of: header, effects: &effects) else { return serve(effects: &effects) }
         defer { serve(effects: &effects) }
         guard header.first <= origin.next else {
@@ -165,7 +165,7 @@ extension QuorumMachine {
 
     /// Adds an answer to the effects without storing it.
     private func emitAnswer(
-        _ number: UInt64, of origin: QuorumOrigin, _ kind: QuorumAnswer, _ value: UInt64, _ second: UInt64,
+        _ number: UInt64, of origin: QuorumOrigin, _ kind: QuorumAnswer, _ value: UInt64 = 0, _ second: UInt64 = 0,
         effects: inout QuorumEffects
     ) {
         let place = QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: number)
@@ -183,7 +183,7 @@ extension QuorumMachine {
         switch command.kind {
         case .attach, .get, .purge, .deleteIf, .prepare:
             guard let storedAnswer = origin.answer(to: number), let kind = storedAnswer.kind else {
-                return emitAnswer(number, of: origin, .forgotten, 0, 0, effects: &effects)
+                return emitAnswer(number, of: origin, .forgotten, effects: &effects)
             }
             emitAnswer(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
             // The delivery of a `get` may have been lost with its answer, so resend it if it is still unacknowledged.
@@ -209,9 +209,9 @@ extension QuorumMachine {
         let bodyBytes = command.bodyBytes(bytes)
         let needsRoom = command.flags & QuorumBatch.Flags.needsRoom != 0
         if refuses(bodyBytes: Int(bodyBytes), needsRoom: needsRoom) {
-            // A dead letter that waits for room will be offered again, so it does not count as refused.
+            // Only a dead letter sets `needsRoom`. It will be offered again, so it does not count as refused.
             if !needsRoom { totals.refused &+= 1 }
-            // An answer without a kind records the refusal.
+            // A refusal is stored as an answer with no kind and no values.
             return origin.store(QuorumOrigin.Stored(number: number, kind: nil, value: 0, second: 0))
         }
         batches.retain(slot)

@@ -10,6 +10,7 @@ extension QuorumMachine {
     @inline(__always)
     mutating func serve(effects: inout QuorumEffects) {
         if readyCount > 0, !rotation.isEmpty { deliver(effects: &effects) }
+        // The limits are suspended while they may still change, for example during a policy rollout.
         let dropsOldestWhenFull = limits.limitsLength && !limits.rejectsPublishes && !limits.isSuspended
         if dropsOldestWhenFull {
             // Drop expired messages first, because that may already bring the queue within its limit.
@@ -61,30 +62,30 @@ extension QuorumMachine {
     /// Applies a `basic.get`: hands the first ready message to the pseudo-consumer that the command names, and answers
     /// with the delivery's sequence. The pseudo-consumer is created with its first delivery.
     mutating func get(
-        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ commandNumber: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
         let id = command.consumerID(bytes)
         let existingConsumer = origin.consumer(id)
         if let existingConsumer, !existingConsumer.isForGets {
-            return answer(number, of: origin, .consumerExists, effects: &effects)
+            return answer(commandNumber, of: origin, .consumerExists, effects: &effects)
         }
         // If the queue has ended a pseudo-consumer that the node still uses, do not recreate it. The new one would
         // number its deliveries from 1 again, and the node would confuse them with the old ones.
         let mustExist = command.flags & QuorumBatch.Flags.known != 0
         if mustExist, existingConsumer == nil {
-            return answer(number, of: origin, .forgotten, effects: &effects)
+            return answer(commandNumber, of: origin, .forgotten, effects: &effects)
         }
         guard let entry = removeHead() else {
             totals.gotEmpty &+= 1
-            return answer(number, of: origin, .empty, effects: &effects)
+            return answer(commandNumber, of: origin, .empty, effects: &effects)
         }
         let isAutomaticAck = command.flags & QuorumBatch.Flags.automaticAck != 0
         let consumer = existingConsumer ?? addPseudoConsumer(id, to: origin, isAutomaticAck: isAutomaticAck)
         if isAutomaticAck { totals.gotNoAck &+= 1 } else { totals.got &+= 1 }
         let sequence = consumer.nextSequence
         assign(entry, to: consumer, effects: &effects)
-        answer(number, of: origin, .got, sequence, UInt64(readyCount), effects: &effects)
+        answer(commandNumber, of: origin, .got, sequence, UInt64(readyCount), effects: &effects)
     }
 
     /// Adds the consumer that holds a channel's `basic.get` deliveries.
@@ -158,17 +159,17 @@ extension QuorumMachine {
     /// Applies an `attach` command: subscribes a consumer, unless its id is taken or exclusive use forbids it, and
     /// answers either way.
     mutating func attach(
-        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ commandNumber: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
         let id = command.consumerID(bytes)
         let isExclusive = command.flags & QuorumBatch.Flags.exclusive != 0
         guard origin.consumer(id) == nil else {
-            return answer(number, of: origin, .consumerExists, effects: &effects)
+            return answer(commandNumber, of: origin, .consumerExists, effects: &effects)
         }
         let cannotBeExclusive = isExclusive && consumerCount != 0
         if exclusiveCount != 0 || cannotBeExclusive {
-            return answer(number, of: origin, .inExclusiveUse, effects: &effects)
+            return answer(commandNumber, of: origin, .inExclusiveUse, effects: &effects)
         }
         let (priority, tag) = command.priorityAndTag(bytes)
         let prefetch = command.size  // An `attach` command keeps the prefetch limit in this field.
@@ -181,7 +182,7 @@ extension QuorumMachine {
         consumerCount += 1
         if limits.hasSingleActiveConsumer { succession.append(consumer) }
         if isExclusive { exclusiveCount += 1 }
-        answer(number, of: origin, .attached, effects: &effects)
+        answer(commandNumber, of: origin, .attached, effects: &effects)
         enterRotation(consumer)
     }
 
@@ -201,7 +202,8 @@ extension QuorumMachine {
         return !limits.hasSingleActiveConsumer || succession.first === consumer
     }
 
-    /// Stops deliveries to a consumer, which keeps its unacknowledged messages.
+    /// Stops deliveries to a consumer, which keeps its unacknowledged messages. Does nothing if the consumer is
+    /// cancelled already, or only holds `basic.get` deliveries.
     mutating func cancel(_ consumer: QuorumConsumer) {
         guard consumer.isListed else { return }
         consumer.isCancelled = true

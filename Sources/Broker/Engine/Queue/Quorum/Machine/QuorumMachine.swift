@@ -137,7 +137,8 @@ struct QuorumMachine: ~Copyable {
         #endif
         // A waiting consumer would take the message at once, so it needs no room. That does not hold while dead letters
         // are being kept, because the consumer could reject the message and add to them.
-        let hasWaitingConsumer = rotation.count != cancelledInRotation
+        let waitingConsumerCount = rotation.count &- cancelledInRotation
+        let hasWaitingConsumer = waitingConsumerCount != 0
         if hasWaitingConsumer, keptCount == 0 { return false }
         let keptBytes = limits.keepsDeadLetters ? deadLetterBytes : 0
         return limits.isOver(count: readyCount + keptCount + 1, bytes: readyBytes &+ keptBytes &+ bodyBytes)
@@ -188,7 +189,7 @@ struct QuorumMachine: ~Copyable {
 
     /// Requeues a message that a consumer did not acknowledge: at the back of the queue if `toEnd` is set, otherwise
     /// ahead of the undelivered messages. Only returns caused by a client count towards the delivery limit, and a
-    /// message over that limit is dropped instead.
+    /// message over that limit is dropped instead, unless the limits are suspended because they may still change.
     mutating func takeBack(_ entry: QuorumEntry, toEnd: Bool, _ cause: QuorumReturn = .client) {
         var entry = entry
         switch cause {

@@ -50,6 +50,7 @@ extension QuorumBatch {
 extension QuorumCommand {
     /// Whether all ranges of a `prepare` are valid, in ascending order and without overlap.
     func hasAscendingRanges(_ batch: UnsafeRawBufferPointer) -> Bool {
+        // Sequences start at 1, so every valid range begins after 0.
         var previousEnd: UInt64 = 0
         for index in 0..<rangeCount {
             guard let range = range(batch, index), range.lowerBound > previousEnd else { return false }
@@ -63,7 +64,7 @@ extension QuorumMachine {
     /// Moves deliveries from their consumer to a pseudo-consumer, which holds them for a transaction. Answers with the
     /// number of requested deliveries that the consumer no longer held.
     mutating func prepare(
-        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ commandNumber: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
         let transaction = command.transaction(bytes)
@@ -85,7 +86,7 @@ extension QuorumMachine {
             }
         }
         if holder.held.count > 0 { origin.prepared.append(holder) }
-        answer(number, of: origin, .prepared, missingCount, effects: &effects)
+        answer(commandNumber, of: origin, .prepared, missingCount, effects: &effects)
         // The consumer holds fewer deliveries now, so it may have credit again.
         if let consumer { enterRotation(consumer) }
     }
@@ -93,8 +94,11 @@ extension QuorumMachine {
     /// Settles the deliveries that were kept for a transaction. If the name is unknown, they have been settled before.
     mutating func commit(_ name: PreparedName, _ how: QuorumSettlement, of origin: QuorumOrigin) {
         guard let prepared = origin.removePrepared(name) else { return }
-        var next: UInt64 = 0
-        while let entry = prepared.held.popFirst(from: &next, through: .max) { settle(entry, how, toEnd: false) }
+        var nextSequence: UInt64 = 0
+        while let entry = prepared.held.popFirst(from: &nextSequence, through: .max) {
+            // A requeued message goes ahead of the undelivered ones, not to the end of the queue.
+            settle(entry, how, toEnd: false)
+        }
     }
 
     /// Requeues the deliveries that were kept for a transaction, by ending the pseudo-consumer that holds them.

@@ -29,6 +29,8 @@ enum QuorumSnapshot {
     static let consumerBytes = 48
     /// The approximate size, in bytes, of the batches that restored messages are packed into.
     static let pieceBytes = 65_536
+    /// The kind that is stored for the answer to a refused publish, which has no `QuorumAnswer`.
+    static let refusedPublishKind: UInt8 = 0
 
     enum ConsumerFlags {
         static let exclusive: UInt8 = 1
@@ -89,7 +91,7 @@ extension QuorumMachine {
         bytes.appendNumber(UInt32(origin.storedAnswers.count))
         for answer in origin.storedAnswers {
             bytes.appendNumber(answer.number)
-            bytes.append(answer.kind?.rawValue ?? 0)
+            bytes.append(answer.kind?.rawValue ?? QuorumSnapshot.refusedPublishKind)
             bytes.appendNumber(answer.value)
             bytes.appendNumber(answer.second)
         }
@@ -167,8 +169,8 @@ struct QuorumSnapshotWriter {
         return writeQueuedMessages(of: machine, until: end, to: &bytes)
     }
 
-    /// Writes the head up to each consumer that has deliveries, followed by those deliveries. Returns false if it had
-    /// to stop because `bytes` reached the size `end`.
+    /// Writes the deliveries that consumers hold. They belong inside `head`, so each consumer's deliveries follow the
+    /// part of `head` that ends with that consumer. Returns false if `bytes` reached the size `end` first.
     private mutating func writeHeldDeliveries(
         of machine: borrowing QuorumMachine, until end: Int, to bytes: inout [UInt8]
     ) -> Bool {

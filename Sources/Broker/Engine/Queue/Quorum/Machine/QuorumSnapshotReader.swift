@@ -57,22 +57,23 @@ extension QuorumMachine {
     ) throws(QuorumSnapshotError) {
         let node: UInt32 = try reader.number()
         let incarnation: UInt64 = try reader.number()
-        let next: UInt64 = try reader.number()
-        let floor: UInt64 = try reader.number()
+        let nextCommand: UInt64 = try reader.number()
+        let answerFloor: UInt64 = try reader.number()
         let lastTransaction: UInt64 = try reader.number()
-        let stored = try readAnswers(&reader)
+        let storedAnswers = try readAnswers(&reader)
         let previousNode = origins.last?.node ?? 0
         guard node > previousNode,
             let origin = QuorumOrigin(
-                node: node, incarnation: incarnation, next: next, floor: floor, lastTransaction: lastTransaction,
-                stored: stored)
+                node: node, incarnation: incarnation, next: nextCommand, floor: answerFloor,
+                lastTransaction: lastTransaction, stored: storedAnswers)
         else { throw reader.error("a node out of order, or its answers") }
         origins.append(origin)
         try readConsumers(of: origin, &reader)
         if !isOldFormat { try readTransactions(of: origin, &reader) }
     }
 
-    /// Reads a node's consumers, which must come in the order of their ids, and counts those that are subscribed.
+    /// Reads a node's consumers, which must come in the order of their ids. Only the listed ones count as the queue's
+    /// consumers: those that are neither cancelled nor pseudo-consumers.
     private mutating func readConsumers(
         of origin: QuorumOrigin, _ reader: inout QuorumSnapshotReader
     ) throws(QuorumSnapshotError) {
@@ -96,11 +97,14 @@ extension QuorumMachine {
             let incarnation: UInt64 = try reader.number()
             let prepared = try readConsumer(of: origin.node, incarnation, &reader)
             let isPseudoConsumer = prepared.isForGets
+            // A transaction survives a restart of its node, so it may be from an earlier incarnation.
             guard isPseudoConsumer, incarnation <= origin.incarnation else { throw reader.error("a transaction") }
             origin.prepared.append(prepared)
         }
     }
 
+    /// Reads the answers that a node may not have received yet. Each has its command's number, a kind, and two values
+    /// whose meaning depends on the kind (see `QuorumAnswer`).
     private func readAnswers(
         _ reader: inout QuorumSnapshotReader
     ) throws(QuorumSnapshotError) -> Deque<QuorumOrigin.Stored> {
@@ -109,7 +113,7 @@ extension QuorumMachine {
             let number: UInt64 = try reader.number()
             let rawKind: UInt8 = try reader.number()
             let kind = QuorumAnswer(rawValue: rawKind)
-            let isRefusedPublish = rawKind == 0
+            let isRefusedPublish = rawKind == QuorumSnapshot.refusedPublishKind
             guard kind != nil || isRefusedPublish else { throw reader.error("an unknown answer") }
             stored.append(
                 QuorumOrigin.Stored(
@@ -179,7 +183,7 @@ extension QuorumMachine {
     }
 
     /// Reads a list of node numbers and consumer ids, and returns these consumers, which have been restored already.
-    /// Each must be subscribed and may appear only once.
+    /// None may be cancelled or a pseudo-consumer, and each may appear only once.
     private func readConsumerList(
         _ reader: inout QuorumSnapshotReader
     ) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
@@ -204,6 +208,7 @@ extension QuorumMachine {
         return entry
     }
 
+    /// Reads a dead letter and appends it to `deadLetters`. A dead letter has a reason, and never expires.
     private mutating func readDeadLetter(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
         let entry = try readEntry(&reader)
         guard entry.dropReason != nil, entry.expiry == QuorumEntry.never else { throw reader.error("a dead letter") }
@@ -226,7 +231,7 @@ private struct QuorumSnapshotReader {
     /// The batch that is being filled with messages, and its slot in the table, which stays empty until the batch is
     /// full.
     private var openBatch: [UInt8] = []
-    private var slot: UInt32?
+    private var openBatchSlot: UInt32?
 
     init(_ snapshot: UnsafeRawBufferPointer) {
         snapshotBytes = snapshot.count
@@ -263,8 +268,8 @@ private struct QuorumSnapshotReader {
             throw error("a message that is none")
         }
         if !openBatch.isEmpty, openBatch.count + message.count > QuorumSnapshot.pieceBytes { closeBatch(&table) }
-        let slot = self.slot ?? table.addEmpty()
-        self.slot = slot
+        let slot = openBatchSlot ?? table.addEmpty()
+        openBatchSlot = slot
         table.retain(slot)
         let entry = QuorumEntry(
             batch: slot, offset: UInt32(openBatch.count), byteCount: size, bodyBytes: UInt32(shape.bodyBytes),
@@ -277,10 +282,10 @@ private struct QuorumSnapshotReader {
     /// Puts the batch that is being filled into the table, and gives up the reference from `addEmpty`. From then on
     /// only its messages keep the batch alive.
     mutating func closeBatch(_ table: inout QuorumBatchTable) {
-        guard let slot else { return }
+        guard let slot = openBatchSlot else { return }
         table.fill(slot, with: openBatch)
         table.release(slot)
         openBatch = []
-        self.slot = nil
+        openBatchSlot = nil
     }
 }

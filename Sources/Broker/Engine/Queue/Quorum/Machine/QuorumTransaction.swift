@@ -63,6 +63,7 @@ struct QuorumOutboxItem {
 extension QuorumBatch {
     /// Appends a `transactions` command. `body` adds its items, and their total size is filled in afterwards.
     mutating func transactions(_ body: (inout QuorumBatch) -> Void) {
+        // The flag is always set. Only commands logged by earlier versions lack it; see `dropsOldest(for:)`.
         begin(.transactions, flags: Flags.keepsOldest)
         let start = bytes.count
         body(&self)
@@ -120,7 +121,8 @@ extension QuorumMachine {
     /// were applied before are skipped.
     ///
     /// A client's messages are committed already, so even a full queue that refuses publishes accepts them. Such a
-    /// queue does refuse dead letters, because those could make it grow without limit.
+    /// queue does refuse dead letters, because those could make it grow without limit. It accepts them while its
+    /// limits are suspended, because no message may be dropped for a limit that may still change.
     mutating func enqueueTransactions(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
         effects: inout QuorumEffects
