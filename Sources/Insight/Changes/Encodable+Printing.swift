@@ -11,7 +11,9 @@ extension Encodable {
         for scalar in String(decoding: try encoder.encode(self), as: UTF8.self).unicodeScalars {
             // Escape the non-ASCII control characters, which the encoder leaves as they are. Names from the broker may
             // contain them, and a terminal would interpret them.
-            if scalar.value >= 0x7F, scalar.visible != scalar {
+            let isDeleteOrBeyond = scalar.value >= 0x7F
+            let needsEscaping = isDeleteOrBeyond && scalar.visible != scalar
+            if needsEscaping {
                 text += scalar.utf16.map { String(format: "\\u%04x", $0) }.joined()
             } else {
                 text.unicodeScalars.append(scalar)

@@ -67,16 +67,18 @@ package struct Diagnosis: Sendable {
     /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of
     /// the same queue explains it. That problem need not be among the detections, as long as it was found recently.
     private static func withoutExplainedSymptoms(_ detections: [Detection], _ facts: Facts) -> [Detection] {
-        var explainedKeys: Set<Problem.Key> = []
-        func markSymptomsExplained(_ kind: Problem.Kind, of objects: [BrokerObject]) {
-            for symptom in kind.rule.explains where symptom.isGeneral {
-                explainedKeys.formUnion(objects.map { Problem.Key(kind: symptom, subject: $0) })
+        func generalSymptoms(explainedBy kind: Problem.Kind, of objects: [BrokerObject]) -> [Problem.Key] {
+            kind.rule.explains.filter { $0.isGeneral }.flatMap { symptom in
+                objects.map { Problem.Key(kind: symptom, subject: $0) }
             }
         }
+        var explainedKeys: Set<Problem.Key> = []
         for detection in detections where detection.severity > .info {
-            markSymptomsExplained(detection.key.kind, of: detection.objects)
+            explainedKeys.formUnion(generalSymptoms(explainedBy: detection.key.kind, of: detection.objects))
         }
-        for problem in facts.recentAlarms { markSymptomsExplained(problem.kind, of: problem.objects) }
+        for problem in facts.recentAlarms {
+            explainedKeys.formUnion(generalSymptoms(explainedBy: problem.kind, of: problem.objects))
+        }
         return detections.filter { detection in
             guard detection.key.kind.isGeneral else { return true }
             return detection.severity > .info && !explainedKeys.contains(detection.key)

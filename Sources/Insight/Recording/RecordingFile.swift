@@ -76,6 +76,7 @@ package final class RecordingWriter: @unchecked Sendable {
         let json = JSONEncoder()
         // Sort the keys, because lines with the same key order compress better.
         json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        // Encoding fails only for a number that JSON cannot represent, such as NaN.
         guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else {
             throw closeWithError("a value is not a number")
         }
@@ -151,7 +152,8 @@ package struct Recording: Sendable {
             throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
         }
         defer { gzclose(file) }
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        let bytesPerRead = 64 * 1024
+        var buffer = [UInt8](repeating: 0, count: bytesPerRead)
         // The beginning of a line whose end has not been read yet.
         var partialLine = Data()
         while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {

@@ -112,7 +112,7 @@ struct RecordingEncoder {
         line.nodes = changed { .init($0.nodes) }
         line.exchanges = changed { .init($0.exchanges) }
         line.channels = changed { .init($0.channels) }
-        line.connections = changed { .init($0.connections.map(Self.withoutProperties)) }
+        line.connections = changed { .init($0.connections.map(Self.keepingOnlyNamingProperties)) }
         line.wiring = changed { .init($0.wiring) }
         line.faults = changed { .init($0.faults) }
         line.leadership = changed { .init($0.leadership) }
@@ -125,7 +125,8 @@ struct RecordingEncoder {
         line.sides = changed(\.cluster.sides)
         let previousTime = previousState?.time.wholeMilliseconds ?? 0
         let previousSignals = previousState?.signals ?? []
-        // Write only the signals that are new since the previous line.
+        // Write only the signals that are new since the previous line. The history may have dropped that line's
+        // signals, so also check when each answer came.
         line.signals = state.signals.filter { !previousSignals.contains($0) && $0.to >= previousTime }
         // Flatten the double optional, so that both an unchanged probe and a missing one are left out.
         line.probe = changed(\.probe) ?? nil
@@ -160,14 +161,15 @@ struct RecordingEncoder {
         var shapes: [Int: QueueInfo] = [:]
         var figures: [Int: [Double?]] = [:]
         rows = [:]
-        rowOrder = moment.queues.map { record in
+        rowOrder = []
+        for record in moment.queues {
             let previousRow = previousRows[record.shape.queue.id]
             if previousRow == nil { lastRowNumber += 1 }
             let number = previousRow?.number ?? lastRowNumber
             if previousRow?.record.shape !== record.shape { shapes[number] = record.shape.queue }
             if previousRow?.record.figures != record.figures { figures[number] = record.figures }
             rows[record.shape.queue.id] = (number, record)
-            return number
+            rowOrder.append(number)
         }
         line.shapes = shapes.isEmpty ? nil : shapes
         line.figures = figures.isEmpty ? nil : figures
@@ -177,7 +179,7 @@ struct RecordingEncoder {
 
     /// Removes all client properties except those that name the client, because the rest may contain anything, even
     /// secrets.
-    private static func withoutProperties(_ page: Page<ConnectionInfo>) -> Page<ConnectionInfo> {
+    private static func keepingOnlyNamingProperties(_ page: Page<ConnectionInfo>) -> Page<ConnectionInfo> {
         let namingKeys = ["connection_name", "client_id", "product"]
         var connections = page.items
         for index in connections.indices {
@@ -233,7 +235,7 @@ struct RecordingDecoder {
         update(line.connections, \.connections)
         update(line.faults, \.faults)
         update(line.leadership, \.leadership)
-        if let wiring = line.wiring { state.wiring = wiring.sample }
+        update(line.wiring, \.wiring)
     }
 
     private mutating func applyProblems(of line: RecordingLine) {
@@ -246,11 +248,11 @@ struct RecordingDecoder {
         }
     }
 
-    /// Updates the cluster from a line. Its nodes and the rest of it are recorded separately, and either may be absent
-    /// because it has not changed.
+    /// Updates the cluster from a line. Its nodes are recorded in `line.cluster` and the rest of it in `line.network`.
+    /// Either may be absent because it has not changed.
     private mutating func applyCluster(of line: RecordingLine) {
-        let nodes = line.cluster ?? state.cluster.nodes
-        state.clusterLog.cluster = line.network ?? state.cluster
+        let nodes = line.cluster ?? state.clusterLog.cluster.nodes
+        state.clusterLog.cluster = line.network ?? state.clusterLog.cluster
         state.clusterLog.cluster.nodes = nodes
         // A damaged file may have links that do not have exactly two ends.
         state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }

@@ -72,7 +72,8 @@ package struct StateHistory: Sendable {
     /// Records a new state. Of the states of one refresh, only the last becomes a moment. A change of the cluster
     /// becomes a moment at once, and so does one state each second while lists hang or a probe runs.
     package mutating func record(_ state: MonitorState) {
-        if shownTime != nil { present = state }
+        let isShowingPast = shownTime != nil
+        if isShowingPast { present = state }
         let hasData = state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty
         guard hasData else { return }
         let previousState = pendingState ?? moments.last?.state
@@ -102,8 +103,8 @@ package struct StateHistory: Sendable {
         lastQueues = items
         lastClusterLog = state.clusterLog
         removeSeparatelyStoredParts(from: &state)
-        // Drop the nodes' answers from the third-newest moment. Only a recording in progress reads them, and it is at
-        // most two moments behind.
+        // Only the new moment and the two before it keep their signals, which are the answers of individual nodes. Only
+        // a recording in progress reads them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
         totalSize += size(at: moments.count - 1)
@@ -118,7 +119,7 @@ package struct StateHistory: Sendable {
         state.clusterLog.precision = lastClusterLog.precision
         state.clusterLog.cluster = lastClusterLog.cluster
         state.queues.value?.items = []
-        // The page is kept, so the counts of all other queues are not needed.
+        // A moment shows only the page of queues that is in `Moment.queues`, so it needs no counts of the others.
         state.counted?.counts.entries = []
     }
 
@@ -172,7 +173,8 @@ package struct StateHistory: Sendable {
         var previousState: MonitorState?
         for (index, moment) in moments[...targetIndex].enumerated() {
             events += moment.timeline.events
-            let fitsInHistory = index + History.overviewCapacity > targetIndex
+            let momentsUntilTarget = targetIndex - index
+            let fitsInHistory = momentsUntilTarget < History.overviewCapacity
             guard fitsInHistory else { continue }
             var currentState = moment.state
             // Expanding the queues is costly, so do it only where the charts or the returned state need them.
@@ -190,11 +192,13 @@ package struct StateHistory: Sendable {
                 // Hold back all events until the target moment and merge them in one step. If an event was reported
                 // twice, its later and more complete text is then the one that is kept.
                 timeline.events = index == targetIndex ? events : []
+                // If the broker records no timeline, the monitor has built this one by polling.
                 clusterLog.merge(timeline, isPolled: !currentState.recordsTimeline)
             }
             history.replay(currentState, after: previousState)
             previousState = currentState
         }
+        // The last state that the loop has replayed is the target's.
         var fullState = previousState ?? moments[targetIndex].state
         clusterLog.precision = fullState.clusterLog.precision
         clusterLog.cluster = fullState.cluster
@@ -203,23 +207,24 @@ package struct StateHistory: Sendable {
         return fullState
     }
 
-    /// Makes the moment at `index` the one on the screen, and returns its state. `now` is the current live state,
-    /// which is restored when the user returns to the present.
-    package mutating func show(_ index: Int, from now: MonitorState?) -> MonitorState {
-        if shownTime == nil { present = now }
+    /// Makes the moment at `index` the one on the screen, and returns its state. `liveState` is restored
+    /// when the user returns to the present.
+    package mutating func show(_ index: Int, from liveState: MonitorState?) -> MonitorState {
+        if shownTime == nil { present = liveState }
         shownTime = moments[index].state.time
         return state(at: index)
     }
 
     /// Moves `step` moments forward, or back if it is negative. Returns the state to show, or nil if there is none in
     /// that direction. Going forward from the last moment leads to the present, if there is one.
-    package mutating func step(_ step: Int, from now: MonitorState) -> MonitorState? {
+    package mutating func step(_ step: Int, from liveState: MonitorState) -> MonitorState? {
         // The present is the last moment, unless a newer state is still pending.
         let presentIndex = pendingState == nil ? moments.count - 1 : moments.count
         let shownIndex = shownTime.map(place(at:)) ?? presentIndex
         let targetIndex = shownIndex + step
-        if targetIndex >= presentIndex, present != nil { return leave() }
-        return moments.indices.contains(targetIndex) ? show(targetIndex, from: now) : nil
+        let canReturnToPresent = present != nil
+        if targetIndex >= presentIndex, canReturnToPresent { return leave() }
+        return moments.indices.contains(targetIndex) ? show(targetIndex, from: liveState) : nil
     }
 
     /// Returns to the present. The result is the newest state; nil if the screen shows it already, or in a replay.

@@ -35,17 +35,17 @@ package struct Check {
     ) async throws -> Check {
         var options = options
         options.isHurried = true
-        let (states, publish) = AsyncStream.makeStream(of: MonitorState?.self)
+        let (states, continuation) = AsyncStream.makeStream(of: MonitorState?.self)
         let client = PollingClient(endpoints: endpoints, visible: [.overview, .nodes, .queues], diagnosis: options) {
-            publish.yield($0)
+            continuation.yield($0)
         }
         let polling = Task { await client.run() }
         let timer = Task {
             try await Task.sleep(for: time)
             // Nil marks the end of the observation time.
-            publish.yield(nil)
+            continuation.yield(nil)
             try await Task.sleep(for: timeout)
-            publish.finish()
+            continuation.finish()
         }
         defer {
             polling.cancel()

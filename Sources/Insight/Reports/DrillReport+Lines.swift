@@ -62,10 +62,13 @@ extension DrillReport.Table {
     /// The headings and the rows, with bars if there is room. Columns of numbers are right-aligned.
     fileprivate func lines(width: Int) -> [String] {
         let columns = heads.indices.map(paddedCells)
-        return (0...rows.count).map { row in
-            var line = columns.map { $0[row] }.joined(separator: "  ")
-            // The first row holds the headings and has no bar.
-            if let bar = bar(at: row - 1, maxWidth: width - line.count - 2) { line += "  " + bar }
+        let gap = "  "
+        return (0...rows.count).map { lineIndex in
+            var line = columns.map { $0[lineIndex] }.joined(separator: gap)
+            // The first line holds the headings. Its row index is -1, for which there is no bar.
+            let rowIndex = lineIndex - 1
+            let roomForBar = width - line.count - gap.count
+            if let bar = bar(at: rowIndex, maxWidth: roomForBar) { line += gap + bar }
             while line.last == " " { line.removeLast() }
             return line
         }

@@ -110,13 +110,15 @@ package struct EventHistory: Sendable {
         addProblemEvents(startEvents + endEvents, at: now)
     }
 
-    /// The event for a problem that is no longer open; nil if another problem of the same object has replaced it.
+    /// The event for a problem that has ended, or that is still open but only as `info`. Nil if another problem of the
+    /// same object has replaced it.
     private static func endEvent(ofProblem key: Problem.Key, _ monitor: MonitorState, at now: Double) -> LoggedEvent? {
         let log = monitor.problems
         guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
             return nil
         }
-        var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
+        let monitorStart = monitor.wallClock
+        var end = LoggedEvent(problem, at: problem.end.map { monitorStart + $0 } ?? now)
         if problem.hasLostQueue {
             end.level = .warning
             end.text = "was down, and is no longer listed"

@@ -16,7 +16,9 @@ package enum FailoverWords {
         case ..<999.5: return "\(Int(value.rounded())) ms"
         case ..<9_995: return hundredths(value / 1_000) + " s"
         case ..<99_950: return tenths(value / 1_000) + " s"
-        default: return "\(Int(min(value / 60_000, 9_999).rounded())) min"
+        default:
+            let maxMinutes = 9_999.0
+            return "\(Int(min(value / 60_000, maxMinutes).rounded())) min"
         }
     }
 
@@ -33,8 +35,13 @@ package enum FailoverWords {
     package static func offset(_ milliseconds: Double, precision: Double) -> String {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
-        // The cap keeps an absurd time from overflowing when it is converted to an integer.
-        if precision >= tenthOfSecond || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
+        let isCoarse = precision >= tenthOfSecond
+        let isTooLongForMilliseconds = value >= 99_999
+        if isCoarse || isTooLongForMilliseconds {
+            // The cap keeps an absurd time from overflowing when it is converted to an integer.
+            let cap: Milliseconds = 9e9
+            return sign + tenths(min(value, cap) / 1_000)
+        }
         let totalMilliseconds = Int(value.rounded())
         let decimals = String(totalMilliseconds % 1_000)
         return "\(sign)\(totalMilliseconds / 1_000).\(String(repeating: "0", count: 3 - decimals.count))\(decimals)"
@@ -48,10 +55,12 @@ package enum FailoverWords {
 
     /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
     package static func clock(of incident: Incident, _ timeline: FailoverTimeline, on clock: LocalClock) -> String {
-        guard incident.earliest < incident.at else { return clock.time(timeline.wallClock, decimals: 3) }
+        let seenAt = timeline.wallClock
+        let uncertaintySeconds = (incident.at - incident.earliest) / 1_000
+        guard incident.earliest < incident.at else { return clock.time(seenAt, decimals: 3) }
         // Round the earliest time down and the latest time up to whole seconds, so that the range stays true.
-        let first = (timeline.wallClock - (incident.at - incident.earliest) / 1_000).rounded(.down)
-        let last = timeline.wallClock.rounded(.up)
+        let first = (seenAt - uncertaintySeconds).rounded(.down)
+        let last = seenAt.rounded(.up)
         return "between \(clock.time(first)) and \(clock.time(last))"
     }
 
@@ -67,7 +76,8 @@ package enum FailoverWords {
     }
 
     /// For how long a queue had no leader, such as "under 1.4 s". If no such period is known, says whether the queue is
-    /// "up" or "down" now. This is shown for queues whose confirms are not measured.
+    /// "up" or "down" now. It is "unknown" if the queue seems affected, but no recent response showed it without a
+    /// leader. This is shown for queues whose confirms are not measured.
     package static func leadership(_ line: FailoverTimeline.QueueLine) -> String {
         let appearsUnaffected = line.leader != nil && line.leaderlessTime == nil
         if line.isLeaderUnknown, !appearsUnaffected { return "unknown" }
@@ -89,14 +99,18 @@ package enum FailoverWords {
     package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
         guard let time = line.downTime else { return nil }
         guard let most = time.most else { return ongoingSpan(time.least) }
-        if precision < tenthOfSecond { return span(most) }
+        let isExact = precision < tenthOfSecond
+        if isExact { return span(most) }
         return length(least: time.least, most: most)
     }
 
     /// Formats seconds in about four columns. `rule` rounds a lower bound down and an upper bound up, so that it stays
     /// true.
     private static func seconds(_ value: Double, _ rule: FloatingPointRoundingRule) -> String {
-        if value >= 9.9 { return "\(Int(min(value, 99_999).rounded(rule)))" }
+        // A value above 9.9 could be rounded up to 10.0, and from there on no decimal is shown.
+        let showsWholeSeconds = value >= 9.9
+        let maxSeconds = 99_999.0
+        if showsWholeSeconds { return "\(Int(min(value, maxSeconds).rounded(rule)))" }
         let tenths = Int((max(0, value) * 10).rounded(rule))
         return "\(tenths / 10).\(tenths % 10)"
     }

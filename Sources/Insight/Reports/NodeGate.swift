@@ -73,6 +73,7 @@ package struct NodeGate {
         progress: (String) -> Void
     ) async throws -> NodeGate {
         let census = ReplicaCensus.list(around: node)
+        // The stream carries each new state of the monitor, and nil for each tick of the timer.
         let (states, publish) = AsyncStream.makeStream(of: MonitorState?.self)
         let client = PollingClient(
             endpoints: endpoints, visible: [.overview, .nodes, .queues, .leadership, .list(census)]
@@ -93,9 +94,11 @@ package struct NodeGate {
         }
         var state = MonitorState(endpoints: endpoints.map(\.address))
         for await newState in states {
-            state = newState ?? state
-            // Nil is a tick of the timer. The question is only evaluated on ticks.
-            guard newState == nil else { continue }
+            // The question is only evaluated on ticks.
+            if let newState {
+                state = newState
+                continue
+            }
             state.time = client.now
             try state.requireNode(node, isWaiting: state.time < times.wait)
             let gate = NodeGate(question, node: node, accepting: risks, state, census: state[census])
@@ -114,11 +117,14 @@ package struct NodeGate {
         throw CancellationError()
     }
 
-    /// Whether to stop waiting for a yes. The timeout is added only while missing data may still change the answer.
+    /// Whether to stop waiting for a yes. That is once the observation and the wait have passed, or `times.timeout`
+    /// later if missing data may still change the answer.
     private func isOutOfTime(_ state: MonitorState, times: Times) -> Bool {
-        let overtime = state.time - times.observation - times.wait
-        let mayTurnToYes = objections.contains(where: \.awaitsData) && state.status.error == nil
-        return overtime >= (mayTurnToYes ? times.timeout : .zero)
+        let usualDeadline = times.observation + times.wait
+        let hasPollingFailed = state.status.error != nil
+        let isDataOnItsWay = objections.contains(where: \.awaitsData) && !hasPollingFailed
+        let deadline = isDataOnItsWay ? usualDeadline + times.timeout : usualDeadline
+        return state.time >= deadline
     }
 
     /// The answer, and then one line for each reason. Names may contain control characters.

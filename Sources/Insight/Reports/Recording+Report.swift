@@ -364,9 +364,11 @@ private struct Report {
         let unobservedStarts = Set(log.unobserved.map(\.from))
         func isNotable(_ period: ClusterLog.Period) -> Bool {
             if period.state == .unknown {
-                return !unobservedStarts.contains(period.from) && period.minLength >= Self.minNotableUnknown
+                let isListedAsNotMeasured = unobservedStarts.contains(period.from)
+                return !isListedAsNotMeasured && period.minLength >= Self.minNotableUnknown
             }
-            return period.state != .starting || period.minLength >= Self.minNotableStart
+            if period.state == .starting { return period.minLength >= Self.minNotableStart }
+            return true
         }
         return names.sorted().flatMap { name in
             log.periods(ofNode: name).filter(isNotable).map { (name: name, period: $0) }
@@ -398,7 +400,8 @@ private struct Report {
         }
     }
 
-    /// The time of day at which a period began, preceded by "before" if it may have begun much earlier.
+    /// The time of day at which a period began, preceded by "before" if it may have begun much earlier. A period in
+    /// which the state was unknown always gets a plain time.
     private func startText(of period: ClusterLog.Period) -> String {
         let mayBeMuchEarlier = period.state != .unknown && period.from - period.begin.earliest > Self.maxBeginError
         let isVague = period.isBeginUnknown || mayBeMuchEarlier
@@ -408,22 +411,26 @@ private struct Report {
     /// How long a period lasted. It is a range if the period is known only from polls, and otherwise a single time. A
     /// period in which the state was unknown always gets a single time.
     private func lengthText(of period: ClusterLog.Period) -> String {
-        let isStateUnknown = period.state == .unknown
-        let least = isStateUnknown ? (period.end?.at ?? log.now) - period.from : period.minLength
         let lastsToEnd = period.end == nil && log.now - period.until < Self.endTolerance
         let endNote = lastsToEnd ? ", to the end" : ""
-        guard log.isPolled, !isStateUnknown else { return FailoverWords.span(least) + endNote }
-        guard least >= Self.minKnownLength || period.maxLength != nil else { return "an unknown time" }
+        if period.state == .unknown {
+            let knownAgainAt = period.end?.at ?? log.now
+            return FailoverWords.span(knownAgainAt - period.from) + endNote
+        }
+        guard log.isPolled else { return FailoverWords.span(period.minLength) + endNote }
+        let hasUsefulBound = period.minLength >= Self.minKnownLength || period.maxLength != nil
+        guard hasUsefulBound else { return "an unknown time" }
         let returnEvent = eventOfReturn(after: period)
         let returnNote = returnEvent.map { " (back by \(clock(logged: $0.at)))" }
-        return FailoverWords.length(least: least, most: period.maxLength) + (returnNote ?? endNote)
+        return FailoverWords.length(least: period.minLength, most: period.maxLength) + (returnNote ?? endNote)
     }
 
     /// The first event that shows a node running again, for an absence whose length has no upper bound. Nil for any
     /// other period.
     private func eventOfReturn(after period: ClusterLog.Period) -> ClusterTimeline.Event? {
-        let isAbsenceOfNode = period.state != nil && period.begin.queue == nil
-        guard isAbsenceOfNode, period.maxLength == nil else { return nil }
+        let isOfQueue = period.begin.queue != nil
+        let isOfLink = !isOfQueue && period.state == nil
+        guard !isOfQueue, !isOfLink, period.maxLength == nil else { return nil }
         return log.events.first { $0.at > period.from && $0.node == period.begin.node && $0.state == .running }
     }
 
@@ -454,6 +461,7 @@ private struct Report {
         let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0
         let firstIndexOfIncident = allMoments.firstIndex { $0.timeline.now >= incident.at } ?? 0
         let index = max(lastIndexOfIncident, firstIndexOfIncident)
+        // `width` is the number of cells to draw. The report draws none, so one is enough.
         return FailoverTimeline(recording.past.state(at: index).clusterLog, width: 1, incident: incident)
     }
 
@@ -462,17 +470,18 @@ private struct Report {
     private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Double) -> QueueOutage {
         let startTime = clock(logged: incident.at)
         let downTimeText = FailoverWords.downTime(queue, precision: precision)
-        let timeWithoutLeader = queue.leaderlessTime == nil ? downTimeText : FailoverWords.leadership(queue)
-        let leaderlessText = timeWithoutLeader ?? Figures.notProvided
-        let unavailableTime = queue.downTime ?? queue.leaderlessTime
-        let milliseconds = queue.outage.milliseconds ?? unavailableTime?.most ?? unavailableTime?.least ?? 0
+        let unavailableText =
+            queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : (downTimeText ?? Figures.notProvided)
+        // The length in milliseconds is not shown. It serves to find the longest outage.
+        let bounds = queue.downTime ?? queue.leaderlessTime
+        let milliseconds = queue.outage.milliseconds ?? bounds?.most ?? bounds?.least ?? 0
         let trouble =
             queue.outage.gap == nil
-            ? "was unavailable for \(leaderlessText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
+            ? "was unavailable for \(unavailableText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
         return QueueOutage(
             name: queue.id.name,
             cells: [
-                queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", leaderlessText,
+                queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", unavailableText,
                 queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
             ],
             outage: ("\(queue.id.name) \(trouble), from \(startTime)", milliseconds))

@@ -27,20 +27,20 @@ extension RecordingWriter {
         _ broker: String, at endpoints: [PollingClient.Endpoint], vhost: String?, interval: Duration,
         diagnosis: DiagnosisOptions, probe: (any ConfirmProbing, QueueID)?, tell: (LoggedEvent) -> Void
     ) async throws {
-        let (states, publish) = AsyncStream.makeStream(
+        let (states, continuation) = AsyncStream.makeStream(
             of: MonitorState.self, bufferingPolicy: .bufferingNewest(Self.maxPendingStates))
         let client = PollingClient(
             endpoints: endpoints, interval: interval, visible: Self.resources, queues: .fullest(in: vhost),
             diagnosis: diagnosis
-        ) { publish.yield($0) }
+        ) { continuation.yield($0) }
         // Polling runs in a task of its own, so that it continues after this task is cancelled. The probe then still
         // has to delete its queues and report that it has done so.
         let polling = Task { await client.run() }
         defer { polling.cancel() }
         defer { close() }
         if let (probe, name) = probe { await client.probe(probe, named: name) }
-        var past = StateHistory()
-        var history = EventHistory()
+        var stateHistory = StateHistory()
+        var eventHistory = EventHistory()
         var countedAt: Duration?
         // Only a vhost that is missing at the start is an error. If it is deleted later, the recording continues.
         var hasFoundVhost = false
@@ -55,19 +55,19 @@ extension RecordingWriter {
                     countedAt = monitor.queues.sampledAt
                     client.send(.focus(Focus(rows: Self.queuesToRead(monitor))))
                 }
-                past.record(monitor)
-                history.observe(monitor)
-                let events = history.takeUnsaved()
+                stateHistory.record(monitor)
+                eventHistory.observe(monitor)
+                let events = eventHistory.takeUnsaved()
                 events.forEach(tell)
-                try add(past, events, of: broker)
+                try add(stateHistory, events, of: broker)
             }
         } catch {
             failure = error
         }
         // Stop the probe and write the last moment, even after a failure.
         await client.probe(nil, named: nil)
-        past.finishPendingMoment()
-        try add(past, [], of: broker)
+        stateHistory.finishPendingMoment()
+        try add(stateHistory, [], of: broker)
         if let failure { throw failure }
     }
 

@@ -107,7 +107,8 @@ package struct BrokerSnapshot: Sendable {
         // classic queues, which are the only ones that need it.
         let hasDurableClassicQueue = queues.contains { $0.durable == true && ($0.type ?? .classic) == .classic }
         guard holdsMessages, hasDurableClassicQueue else { return }
-        if queues.allSatisfy({ $0.messageBytes == nil }) { try await readByteCounts(endpoint, vhost: vhost) }
+        let areByteCountsMissing = queues.allSatisfy { $0.messageBytes == nil }
+        if areByteCountsMissing { try await readByteCounts(endpoint, vhost: vhost) }
     }
 
     /// Fills in how many bytes each queue holds, and how many of them are persistent.

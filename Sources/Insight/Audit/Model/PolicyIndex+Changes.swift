@@ -15,6 +15,7 @@ extension PolicyIndex {
         let policy = PolicyInfo(
             vhost: id.vhost, name: name, pattern: PolicyInfo.pattern(only: id.name), appliesTo: kind,
             priority: priority, definition: mergedSettings)
-        return .setPolicy(policy, seen: ordinary[id.vhost.exact] ?? [])
+        let policiesAtAudit = ordinary[id.vhost.exact] ?? []
+        return .setPolicy(policy, seen: policiesAtAudit)
     }
 }

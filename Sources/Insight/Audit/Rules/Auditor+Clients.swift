@@ -69,10 +69,12 @@ extension Auditor {
 
     /// The findings about a queue's consumers: automatic acks, and a missing prefetch.
     func consumerFindings(for queue: AuditedQueue) -> [Finding] {
-        // Streams are skipped, because they keep their messages after a delivery.
+        // Streams are skipped, because they keep their messages after a delivery. So are temporary queues, whose
+        // messages are not meant to last.
         guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
         // Skip shovels and federation links, which have rules of their own. Their consumers run inside the broker, and
         // so have no peer address. AMQP 1.0 links have no address either, but they are real clients.
+        // A forwarder whose source the broker does not report may read any queue.
         let mayBeReadByForwarder = snapshot.forwarders.all.contains { $0.consumes(queue.id) || $0.source == nil }
         if mayBeReadByForwarder {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
@@ -92,7 +94,8 @@ extension Auditor {
     }
 
     private func noPrefetchFinding(for queue: AuditedQueue, _ queueConsumers: [ConsumerInfo]) -> Finding? {
-        // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch.
+        // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch. So are
+        // the consumers that share the prefetch of their channel.
         let consumersWithoutPrefetch = queueConsumers.filter {
             $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
                 && !channelsWithGlobalPrefetch.contains($0.channelDetails?.name ?? "")

@@ -84,7 +84,7 @@ extension Auditor {
     private func unroutableFinding(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, outcome) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
-        // A fanout exchange ignores the routing key, so the finding does not mention it.
+        // A fanout exchange ignores the routing key, so the finding does not mention it. Nil means an unknown key.
         let key = type == "fanout" ? "" : route.key
         let shownKey = key ?? ""
         let steps = [step(to: exchange.name), Path.Step(.end, "no queue", via: shownKey, isWeak: true)]
@@ -119,8 +119,8 @@ extension Auditor {
         var steps = [Path.Step]()
         for _ in 0..<Self.maxCycleLength {
             // If a cycle depends on a delivery limit, report it only for the queue that has the limit.
-            let startsAtLimit = queue === start && queue.deliveryLimit != nil
-            let deadLettersWithoutRejection = queue.messageTTL != nil || queue.dropsHead || startsAtLimit
+            let isStartWithLimit = queue === start && queue.deliveryLimit != nil
+            let deadLettersWithoutRejection = queue.messageTTL != nil || queue.dropsHead || isStartWithLimit
             guard deadLettersWithoutRejection, let exchange = queue.deadLetterExchange,
                 let queueRoutes = routes[queue.id]
             else { return nil }
@@ -149,6 +149,7 @@ extension Auditor {
             } else {
                 "is pushed out of the full queue"
             }
+        // With at-least-once dead-lettering, RabbitMQ keeps such a message in the last queue instead of dropping it.
         let staysInLastQueue = lastQueue.keepsDeadLetters && snapshot.broker.product == .rabbitMQ
         let isCausedByDefaultLimit = isCausedByDeliveryLimit && !start.hasSetting("delivery-limit")
         return finding(
@@ -168,7 +169,10 @@ extension Auditor {
         for id in targets {
             guard let target = queuesByID[id],
                 let reason = weakness(of: target, comparedWith: queue, findings: findings)
-            else { return nil }
+            else {
+                // One target that is unknown or just as safe may keep the dead letters.
+                return nil
+            }
             reasons.append(reason)
         }
         guard let target = targets.first, let reason = reasons.first else { return nil }
@@ -188,7 +192,8 @@ extension Auditor {
         for finding in findings[target.id] ?? [] where !rulesOfSource.contains(finding.rule) {
             if let weakness = Self.weaknesses[finding.rule] { return weakness }
         }
-        // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once.
+        // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once. A queue
+        // that dead-letters into itself does not count as less safe than itself.
         let losesWhenFull =
             target.limitsLength && target.refusesWhenFull && !source.keepsDeadLetters && target !== source
         return losesWhenFull ? "is full" : nil

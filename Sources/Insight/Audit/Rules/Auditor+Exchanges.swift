@@ -62,8 +62,8 @@ extension Auditor {
         let hasReceived = (info.publishIn?.value ?? 0) > 0
         let isReceiving = (info.publishIn?.rate ?? 0) > 0
         let hasNeverRouted = (info.publishOut?.value ?? 0) == 0
-        let showsLoss = isReceiving || hasNeverRouted
-        return hasReceived && showsLoss
+        guard hasReceived else { return false }
+        return isReceiving || hasNeverRouted
     }
 
     /// The steps that give an exchange an alternate exchange with a queue; empty if no policy can do that.
@@ -80,15 +80,17 @@ extension Auditor {
     /// A finding if the exchange names an alternate exchange that is missing or leads to no queue.
     private func brokenAlternateFinding(for exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
-        // A catch-all policy makes the alternate exchange its own alternate, and also reaches the unused `amq.*`
-        // exchanges. Neither is worth reporting. Nor is a fanout with bindings, which never needs its alternate.
+        // A catch-all policy makes the alternate exchange its own alternate, which is not worth reporting.
         guard let name = exchange.alternate, name.exact != info.name.exact else { return nil }
+        // Such a policy also reaches the unused `amq.*` exchanges. A fanout with bindings never needs its alternate.
         let isUnusedStandardExchange = info.name.hasPrefix("amq.") && exchange.bindings.isEmpty
         let routesEveryMessage = exchange.type == "fanout" && !exchange.bindings.isEmpty
         if isUnusedStandardExchange || routesEveryMessage { return nil }
         let id = ObjectID(vhost: info.vhost, name: name)
         let exists = routing.hasExchange(id)
-        guard !exists || reachableQueues(from: id, key: nil) == [] else { return nil }
+        // `reachableQueues` is nil if the route cannot be determined, and the alternate may then work.
+        let isBroken = !exists || reachableQueues(from: id, key: nil) == []
+        guard isBroken else { return nil }
         var steps = [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
         let reason: String
         let remedy: String

@@ -32,11 +32,10 @@ extension Auditor {
     {
         func step(_ end: Forwarder.End?) -> Path.Step { Path.Step(.end, end?.title ?? "an unknown end") }
         let kind: Path.Kind = forwarder.kind == .shovel ? .shovel : .upstream
+        let stepOfLoss = Path.Step(kind, forwarder.id.name, isWeak: true)
         return Finding(
             rule: rule, severity: severity,
-            path: Path([
-                step(forwarder.source), Path.Step(kind, forwarder.id.name, isWeak: true), step(forwarder.destination),
-            ]),
+            path: Path([step(forwarder.source), stepOfLoss, step(forwarder.destination)]),
             subject: Finding.Subject(kind: kind, id: forwarder.id), loss: loss, remedy: remedy)
     }
 
@@ -46,6 +45,7 @@ extension Auditor {
             route.isComplete, route.queues.isEmpty
         else { return nil }
         guard end.isQueue else {
+            // This is less severe in a definitions file, because clients may add the missing bindings at run time.
             return finding(
                 .shovelWithoutTarget, snapshot.isLive ? .critical : .warning, shovel,
                 loss: "The shovel drops every message, because \(end.title) routes them to no queue.",
@@ -71,6 +71,7 @@ extension Auditor {
     }
 
     /// A finding if the messages that wait for a shovel or a federation link are deleted when it restarts.
+    /// `deletesBacklog` describes RabbitMQ's behaviour, so other products get no finding.
     private func deletedBacklogFinding(for forwarder: Forwarder) -> Finding? {
         guard snapshot.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
         if forwarder.kind == .shovel {

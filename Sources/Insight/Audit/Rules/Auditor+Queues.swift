@@ -28,8 +28,8 @@ extension Auditor {
         guard let totalBytes = queue.info.messageBytes, let persistentBytes = queue.info.messageBytesPersistent else {
             return nil
         }
-        let hasTransientBytes = totalBytes > persistentBytes && persistentBytes >= 0
-        guard hasTransientBytes else { return nil }
+        // A negative count is invalid, and subtracting it could overflow.
+        guard persistentBytes >= 0, totalBytes > persistentBytes else { return nil }
         return finding(
             .transientMessages, .critical, queue,
             loss:
@@ -67,6 +67,7 @@ extension Auditor {
     /// Findings about messages that are dropped at a limit because the queue has no dead-letter exchange. `sources` are
     /// the queues that dead-letter into it.
     func limitFindings(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
+        // Dropping is expected of a temporary queue, and of one that collects the broker's endless log.
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         return [
             dropHeadFinding(for: queue, holdsDeadLetters: !sources.isEmpty), messageExpiryFinding(for: queue),

@@ -46,8 +46,9 @@ extension Auditor {
                 remedy: growthAdvice, changes: additions)
         }
         let onlineCount = memberCount - offlineMembers.count
-        // Report the queue only if one more failure would leave it without a majority.
-        guard onlineCount - 1 <= memberCount / 2 else { return nil }
+        let majority = memberCount / 2 + 1
+        let hasSpareMember = onlineCount > majority
+        guard !hasSpareMember else { return nil }
         return finding(
             .majorityAtRisk, .warning, queue,
             loss:
@@ -79,9 +80,9 @@ extension Auditor {
         // The mirroring policies of a definitions file always count, because the file may be imported into a release
         // that supports mirrored queues.
         let mayMirror = snapshot.broker.mirrorsQueues || !snapshot.isLive
-        let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
+        let hasMirroringPolicy = queue.policy["ha-mode"] != nil && mayMirror
         var findings = [singleCopyFinding(for: queue)]
-        if hasPolicy {
+        if hasMirroringPolicy {
             findings += [mirroredQueueFinding(for: queue), manualSyncFinding(for: queue), outOfSyncFinding(for: queue)]
         }
         return findings.compactMap { $0 }
@@ -115,7 +116,8 @@ extension Auditor {
 
     /// A finding if new mirrors are not synchronised automatically, although such a mirror may become the leader.
     private func manualSyncFinding(for queue: AuditedQueue) -> Finding? {
-        guard promotesUnsynchronisedMirror(of: queue), queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1
+        let mayHaveMirrors = nodes.count != 1
+        guard promotesUnsynchronisedMirror(of: queue), queue.policy["ha-sync-mode"] != "automatic", mayHaveMirrors
         else { return nil }
         return finding(
             .mirrorManualSync, .warning, queue,

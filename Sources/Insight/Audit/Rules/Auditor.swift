@@ -138,11 +138,13 @@ struct Auditor {
     private func wouldBrokerAccept(_ change: FixStep) -> Bool {
         switch change {
         case .declareQueue(let id, _):
-            return areValidNames(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !unaudited.contains(id)
+            let clashesWithUnauditedQueue = unaudited.contains(id)
+            return areValidNames(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !clashesWithUnauditedQueue
         case .declareFanout(let id):
             return areValidNames(id.vhost, id.name) && !id.name.hasPrefix("amq.") && canDeclareFanout(id)
         case .bind(let binding):
             // Bind only to the standard exchange types, because plugin types have their own rules for binding keys.
+            // An exchange that does not exist yet is one that the same fix declares as a fanout.
             let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"
             return areValidNames(binding.vhost, binding.source, binding.destination)
                 && ["direct", "fanout", "topic", "headers"].contains(type)
@@ -182,7 +184,7 @@ struct Auditor {
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
         // The new queue's name may match the very policy that causes the loss. So if any policy matches, first override
-        // it with a harmless policy for this queue alone.
+        // it with a harmless policy for this queue alone, without copying the matching policy's settings.
         guard policies.matching(id, isQuorum ? .quorumQueue : .classicQueue) != nil else {
             return [declaration]
         }

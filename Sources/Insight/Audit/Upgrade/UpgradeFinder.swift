@@ -55,6 +55,7 @@ struct UpgradeFinder {
             // node from joining its cluster, but a single node still starts, so it gets the milder rule.
             let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.product == .rabbitMQ
             let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
+            // The table of releases lists only `.mirroringPolicy`, which stands for both rules.
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
             return mirroringPolicyItems(as: rule)
         case .unfinishedConversion: return unfinishedConversions
@@ -199,8 +200,9 @@ struct UpgradeFinder {
         }
     }
 
-    /// The items for policies with `ha-mode`. The fix removes the mirroring keys. It is offered only when the policy
-    /// mirrors no queue that could still be converted, and no conversion in its vhost is unfinished.
+    /// The items for policies with `ha-mode`. The fix removes the mirroring keys. It is offered only on a running
+    /// broker, when the policy is known to mirror no queue that could still be converted, and no conversion in its
+    /// vhost is unfinished.
     private func mirroringPolicyItems(as rule: UpgradeRule) -> [Item] {
         let unconvertedCounts = convertibleQueueCountsByPolicy
         let unfinishedQueueByVhost = Dictionary(
@@ -248,6 +250,7 @@ struct UpgradeFinder {
         let wrongTarget: [String] = policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"]
         let unsupportedSettings = policy.settings(lackedBy: .quorum, in: PolicyTable(brokerSnapshot.broker))
         let reasons = wrongTarget + unsupportedSettings
+        // The fix deletes a policy that has no other keys.
         guard !policy.definition.isEmpty, !reasons.isEmpty else { return nil }
         return "it will still not apply to quorum queues, because of \(reasons.joined(separator: ", "))"
     }

@@ -256,6 +256,7 @@ extension Definition {
     fileprivate static func of(exchange: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
         var exchange = exchange
         exchange.vhost = vhost
+        // Fill in the default, because nil is meant for queues, which have no such flag.
         exchange.internal = exchange.internal ?? false
         return Definition(ID(.exchange, vhost, exchange.name), fields(exchange), .exchange(exchange))
     }

@@ -66,17 +66,19 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// Throws unless it is clear to which vhost each item of the source belongs.
     private static func checkVhostsAreKnown(in request: Request) throws(EndpointError) {
         let source = request.source.definitions
-        if source.areOfOneVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
+        let someItemsLackVhost = source.areOfOneVhost
+        if someItemsLackVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
             throw .notBegun(
                 "the comparison", reason: "some items in \(request.source.name) have no vhost; add one to each")
         }
-        if source.areOfOneVhost, request.vhost == nil {
+        if someItemsLackVhost, request.vhost == nil {
             throw .notBegun(
                 "the comparison", reason: "\(request.source.name) lists no vhosts; choose the vhost to compare")
         }
     }
 
-    /// Compares the broker's items with the source's, and records each as equal or as a difference.
+    /// Compares the broker's items with the source's, and records each as equal or as a difference. It skips
+    /// the items that belong to one of the ``unexportedUsers``.
     private mutating func compareItems(_ ids: [Definition.ID], with sourceItems: [Definition.ID: Definition]) {
         // The IDs are sorted so that each item comes after the items that it depends on, such as its vhost. Those are
         // therefore already in `sentItems` when the item is checked.
@@ -95,6 +97,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             if difference.isSent, let reason = obstacle(to: difference, sentItems) {
                 difference.verdict = .blocked(reason)
             }
+            // An item that has just been blocked no longer counts as sent.
             if difference.isSent { sentItems[id] = new }
             differences.append(difference)
         }

@@ -90,7 +90,10 @@ package struct DefinitionsSource: Hashable, Sendable {
     private mutating func addInternalExchanges(among exchanges: [ExchangeInfo], namesVhosts: Bool) {
         // Federation and LavinMQ's MQTT support declare their own exchanges, so those are skipped.
         let pluginTypes: [String?] = ["x-federation-upstream", "mqtt"]
-        let exportedExchanges = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
+        func vhostAndName(of exchange: BrokerDefinitions.Declaration) -> [ExactName?] {
+            [exchange.vhost?.exact, exchange.name.exact]
+        }
+        let exportedExchanges = Set((definitions.exchanges ?? []).map { vhostAndName(of: $0) })
         let internalExchanges = exchanges.filter { $0.internal == true && !pluginTypes.contains($0.type) }
         let declarations = internalExchanges.map { exchange in
             BrokerDefinitions.Declaration(
@@ -98,7 +101,7 @@ package struct DefinitionsSource: Hashable, Sendable {
                 durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: true,
                 arguments: exchange.arguments)
         }
-        let missingExchanges = declarations.filter { !exportedExchanges.contains([$0.vhost?.exact, $0.name.exact]) }
+        let missingExchanges = declarations.filter { !exportedExchanges.contains(vhostAndName(of: $0)) }
         definitions.exchanges = ((definitions.exchanges ?? []) + missingExchanges).filter { !$0.isReserved }
     }
 

@@ -6,12 +6,15 @@ extension SideEffectFinder {
     /// Records the effects of stopping these shovels and federation links gracefully, whether or not they restart.
     /// One that is not connected is skipped, because it holds no messages and cannot delete its backlog.
     mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
-        for forwarder in forwarders where forwarder.isConnected != false {
-            let mayDeleteBacklog = forwarder.deletesBacklog != false
+        for forwarder in forwarders {
+            let mayBeConnected = forwarder.isConnected ?? true
+            guard mayBeConnected else { continue }
+            let mayDeleteBacklog = forwarder.deletesBacklog ?? true
             if mayDeleteBacklog {
                 if effects.backlogs.contains(where: { $0.forwarder == forwarder }) { continue }
                 effects.backlogs.append(SideEffects.Backlog(forwarder: forwarder, count: try backlog(of: forwarder)))
             } else if forwarder.ackMode == "on-confirm" {
+                // It acknowledges a message only after the destination's confirm, so those in flight are requeued.
                 effects.mayResend.insert(forwarder.title)
             } else {
                 warn(.inFlightLost(ackMode: forwarder.ackMode ?? "unknown"), of: forwarder.title)
@@ -50,7 +53,8 @@ extension SideEffectFinder {
 
     /// Applies an operator policy that is set or cleared in the form of a runtime parameter.
     private mutating func setOperatorPolicy(_ id: ObjectID, from parameter: ParameterInfo) throws(Part) {
-        if parameter.value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
+        let isCleared = parameter.value == .null
+        if isCleared { return try apply(.clearPolicy(id, isOperator: true)) }
         // A malformed value can be skipped here, because the broker will refuse it and say why.
         for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
     }
@@ -96,12 +100,14 @@ extension SideEffectFinder {
     /// links, even a new priority or an operator policy that has only queue settings
     /// (findings/operator-policy-deletes-federation-backlog.sh).
     mutating func findLinksWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex) throws(Part) {
+        // Only a policy can federate an exchange, so one without a policy has no links.
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
-            let getsNewPolicy = [false, true].contains { isOperator in
+            func getsNewPolicy(isOperator: Bool) -> Bool {
                 before.matching(exchange.id, .exchange, isOperator: isOperator)
                     != after.matching(exchange.id, .exchange, isOperator: isOperator)
             }
-            if getsNewPolicy { try stop(try links(of: exchange)) }
+            guard getsNewPolicy(isOperator: false) || getsNewPolicy(isOperator: true) else { continue }
+            try stop(try links(of: exchange))
         }
     }
 
@@ -126,8 +132,8 @@ extension SideEffectFinder {
             }
         }
         guard let target = endIfDeleted(shovel.destination) else { return }
-        // A remote destination matches a deleted object only by name. If the shovel's local source is deleted, assume
-        // that this is that object, and that the destination is its namesake on another broker.
+        // A remote destination matches a deleted object only by name. If the local source is deleted too, assume that
+        // the destination merely has the same name on another broker.
         if let source, source.isLocal, !target.isLocal { return }
         warn(warning(for: shovel, without: target), of: shovel.id.name)
     }

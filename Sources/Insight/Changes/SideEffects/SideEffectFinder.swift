@@ -72,6 +72,7 @@ struct SideEffectFinder {
         case .move(let order): moves.append(order)
         case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.exchange.name) }
         case .setPolicy(let policy): edits.policies[.init(id: policy.id, isOperator: policy.isOperator)] = policy
+        // A stored nil marks the policy as cleared. Assigning a plain nil would remove the entry.
         case .clearPolicy(let id, let isOperator): edits.policies[.init(id: id, isOperator: isOperator)] = .some(nil)
         case .setParameter(let id, let component, let value): try setParameter(id, of: component, to: value)
         case .clearParameter(let id, let component): try setParameter(id, of: component, to: .null)
@@ -120,6 +121,7 @@ struct SideEffectFinder {
             let id = plan.names.queue
             edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
             if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
+            // Messages that get another exchange or routing key may no longer reach the queue when they are retried.
             if plan.readdressesMessages { effects.needsOwnConfirmation = true }
             try warnOfShovels(publishingToConverted: id)
         }
@@ -152,8 +154,13 @@ struct SideEffectFinder {
     private mutating func remove(_ bindings: [BindingInfo]) throws(Part) {
         var pendingBindings = bindings
         while !pendingBindings.isEmpty {
-            let newlyRemoved = pendingBindings.filter { edits.removedBindings.insert($0).inserted }
+            var newlyRemoved: [BindingInfo] = []
+            for binding in pendingBindings where !edits.removedBindings.contains(binding) {
+                edits.removedBindings.insert(binding)
+                newlyRemoved.append(binding)
+            }
             effects.bindings += newlyRemoved
+            // This argument marks the binding from a super stream to one of its partitions.
             for binding in newlyRemoved where binding.arguments["x-stream-partition-order"] != nil {
                 warn(.partition(superStream: binding.source), of: binding.destination)
             }
@@ -185,9 +192,8 @@ struct SideEffectFinder {
         // other bindings to that destination remain.
         guard try topology.exchange(binding.sourceID)?.type == "x-consistent-hash" else { return }
         let otherBindings = try topology.bindings(.fromExchange(binding.sourceID)).filter { $0 != binding }
-        if otherBindings.contains(where: { $0.destinationScope == binding.destinationScope }) {
-            warn(.starved(exchange: binding.source), of: binding.destination)
-        }
+        let isDestinationStillBound = otherBindings.contains { $0.destinationScope == binding.destinationScope }
+        if isDestinationStillBound { warn(.starved(exchange: binding.source), of: binding.destination) }
     }
 
     /// Warns about the queues whose dead-letter exchange is deleted, and the exchanges whose alternate exchange is.
@@ -217,6 +223,7 @@ struct SideEffectFinder {
         for vhost in Set(connections.compactMap(\.vhost)).sorted() {
             cancelledByQueue += try cancelConsumers(of: connections, in: vhost)
         }
+        // `cancelConsumers` has added the queues that go with the connections to these two lists.
         try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
         for (id, consumers) in cancelledByQueue {
             if !edits.deletedQueues.contains(id) { try warnOfDeliveries(to: consumers, from: id) }
@@ -258,8 +265,9 @@ struct SideEffectFinder {
     private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
         guard let queue = try topology.settings(of: id), queue.type != .stream else { return }
         if consumers.contains(where: { $0.ackRequired == false }) { warn(.automaticAcks, of: id.name) }
-        // Warn only about limits below the default, because at the default one more requeue rarely drops a message.
         let behaviour = QueueBehaviour(queue, on: try topology.broker())
+        // At the default limit, one more requeue rarely drops a message. With a dead-letter exchange, a message that
+        // exceeds the limit goes there instead of being dropped.
         guard let limit = behaviour.deliveryLimit?.limit, limit < QueueBehaviour.defaultDeliveryLimit,
             !behaviour.hasDeadLetterExchange
         else { return }
@@ -288,12 +296,12 @@ struct SideEffectFinder {
     private mutating func cancel(_ consumers: [ConsumerInfo], of listedCount: Int, on queue: QueueInfo) throws(Part) {
         let expires = QueueRules(queue).expires
         let isDeletedWhenUnused = queue.autoDelete == true || expires != nil
-        guard isDeletedWhenUnused, let figures = try topology.queueWithStatistics(queue.id) else { return }
+        guard isDeletedWhenUnused, let measuredQueue = try topology.queueWithStatistics(queue.id) else { return }
         // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
-        let currentConsumerCount = min(listedCount, figures.consumers ?? .max)
+        let currentConsumerCount = min(listedCount, measuredQueue.consumers ?? .max)
         guard consumers.count >= currentConsumerCount else { return }
         if queue.autoDelete == true {
-            effects.autoDeleteQueues.append(figures)
+            effects.autoDeleteQueues.append(measuredQueue)
         } else if let expires {
             warn(.queueExpires(milliseconds: expires), of: queue.name)
         }
@@ -347,7 +355,8 @@ struct SideEffectFinder {
             let new = after.choice(for: queue)
             guard old.definition != new.definition else { continue }
             warnIfReplaced(old.policy, by: new.policy, on: queue.id)
-            if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
+            let losesMirrors = old.definition["ha-mode"] != nil && new.definition["ha-mode"] == nil
+            if losesMirrors { warn(.mirrorsEnd, of: queue.name) }
             warnIfNewlyApplied(new.policy, to: queue, replacing: replacedMirrorPolicies)
             let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
             let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)
@@ -372,8 +381,8 @@ struct SideEffectFinder {
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
             // A policy for "all" also matches exchanges, on which most of its keys have no effect.
             let keys = before.definition(exchange.policy, in: vhost).keys
-            guard keys.contains(where: { $0 == "alternate-exchange" || $0.hasPrefix(Forwarders.upstreamComponent) })
-            else { continue }
+            let setsFederation = keys.contains { $0.hasPrefix(Forwarders.upstreamComponent) }
+            guard keys.contains("alternate-exchange") || setsFederation else { continue }
             warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
         }
     }
@@ -389,18 +398,17 @@ struct SideEffectFinder {
         if getsFormerMirrorPolicy { warn(.appliesToQuorumQueues, of: queue.name) }
     }
 
-    /// Whether new rules give a queue a different length limit, and make it drop the messages above that limit.
+    /// Whether new rules change a queue's length limit or overflow mode, and make it drop the messages above the limit.
     private func mayPushOutMessages(
         of queue: QueueInfo, from oldRules: QueueRules, to rules: QueueRules, on broker: EndpointCapabilities
     ) -> Bool {
         // RabbitMQ applies a classic queue's new limit before its new overflow mode. So a queue that is switched to
         // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh).
         let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
-        let hasSameLimits =
-            rules.maxLength == oldRules.maxLength && rules.maxBytes == oldRules.maxBytes
-            && rules.dropsHead == oldRules.dropsHead
+        let changesLimit = rules.maxLength != oldRules.maxLength || rules.maxBytes != oldRules.maxBytes
+        let changesLimitOrMode = changesLimit || rules.dropsHead != oldRules.dropsHead
         let dropsExcess = !rules.refusesWhenFull || dropsFirst
-        return rules.limitsLength && !hasSameLimits && dropsExcess
+        return rules.limitsLength && changesLimitOrMode && dropsExcess
     }
 
     /// Warns that a different policy now applies to an object, unless the old policy is one that the user is changing.
@@ -536,7 +544,10 @@ struct SideEffectFinder {
         } hasQueue: { name throws(Part) in
             try topology.settings(of: id(name)) != nil || edits.newQueues[id(name)] != nil
         }
-        let reachedQueues = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
+        let reachedQueues = route.queues.map { name -> (QueueID, Bool) in
+            let isCertain = route.certainQueues.contains(name)
+            return (id(name.wrappedValue), isCertain)
+        }
         return Dictionary(uniqueKeysWithValues: reachedQueues).filter { !edits.deletedQueues.contains($0.key) }
     }
 
@@ -582,6 +593,8 @@ extension QueueRules {
             let meanSize = max(1, bytes / count)
             capacity = min(capacity, maxBytes / meanSize)
         }
-        return max(0, max(0, ready) - capacity)
+        // The count comes from the broker, and a negative one could make the subtraction overflow.
+        let validReady = max(0, ready)
+        return max(0, validReady - capacity)
     }
 }

@@ -134,15 +134,16 @@ struct SideEffectReader {
         let before = try await answer { topology throws(TopologyExcerpt.Part) in
             try topology.definitions(of: vhost, withObjects: !isTooLarge)
         }
-        let after = edits.applied(to: before, in: vhost, on: broker)
-        findLimitedDeadLetters(in: after, of: vhost, after: edits, on: broker, into: &effects)
+        let edited = edits.applied(to: before, in: vhost, on: broker)
+        findLimitedDeadLetters(in: edited, of: vhost, after: edits, on: broker, into: &effects)
         guard !isTooLarge else {
             effects.notChecked.insert(
                 "the audit's rules (the vhost has more than \(Self.maxAuditedQueues.grouped) queues)")
             return
         }
-        for finding in after.findings(addedSince: before, on: broker) where !effects.alreadyReports(finding) {
+        for finding in edited.findings(addedSince: before, on: broker) where !effects.alreadyReports(finding) {
             // A finding about a new queue follows from the settings that the user chose for it, so it is no surprise.
+            // A critical one is still reported like any other finding.
             let isOfNewQueue = finding.subject.kind == .queue && edits.newQueues[finding.subject.id] != nil
             if isOfNewQueue, finding.severity < .critical {
                 effects.expectedFindings.append(finding)
@@ -179,6 +180,7 @@ struct SideEffectReader {
         let subject = PolicySubject(queueType: queue.type)
         for isOperator in [false, true] {
             guard let policy = policies.matching(queue.id, subject, isOperator: isOperator) else { continue }
+            // A policy's delivery limit matters only if the queue then has one. RabbitMQ's classic queues never do.
             let applicableKeys = Self.limitKeys.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
             let settings = applicableKeys.compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
             if settings.isEmpty { continue }

@@ -36,6 +36,7 @@ extension SideEffects {
     private func sentence(counting counts: [QueueID: Int], _ wording: (_ total: String, _ names: String) -> String)
         -> [String]
     {
+        // One estimated overflow makes every total an estimate, because dead letters may come from that overflow.
         let estimatePrefix = overflows.values.allSatisfy(\.isExact) ? "" : "about "
         // Queues with equal counts are sorted by their IDs.
         let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }

@@ -129,7 +129,9 @@ package struct SideEffects: Hashable, Sendable {
     package static func areRuledOut(for changes: [Change]) -> Bool {
         // Run the finder on an empty topology. It throws if the result depends on anything on the broker.
         guard let finder = try? SideEffectFinder(changes, in: TopologyExcerpt()) else { return false }
-        return finder.effects == .empty && finder.edits.vhosts.isEmpty && finder.moves.isEmpty
+        // The effects of changed routing and of moves are not in `effects`, because they are worked out later.
+        let mayChangeRouting = !finder.edits.vhosts.isEmpty
+        return finder.effects == .empty && !mayChangeRouting && finder.moves.isEmpty
     }
 }
 

@@ -52,9 +52,11 @@ struct TopologyEdits {
     func applied(to old: VhostDefinitions, in vhost: String, on broker: EndpointCapabilities) -> VhostDefinitions {
         var new = old
         new.policies = applied(to: old.policies, in: vhost)
+        // A new queue replaces the one with its name, as in a conversion.
         new.queues.removeAll { deletedQueues.contains($0.id) || newQueues[$0.id] != nil }
         new.queues += newQueues.values.filter { $0.vhost.exact == vhost.exact }
         new.exchanges.removeAll { deletedExchanges.contains($0.id) }
+        // Declaring an exchange that already exists changes nothing.
         let existingIDs = Set(new.exchanges.map(\.id))
         new.exchanges += newExchanges.values.filter { $0.vhost.exact == vhost.exact && !existingIDs.contains($0.id) }
         new.bindings.removeAll(where: removedBindings.contains)

@@ -219,8 +219,8 @@ struct TopologyExcerpt: Sendable {
             case (.notFound, .bindings(let scope)) where scope != .all(vhost: scope.end.vhost): throw error
             // Treat a missing vhost as empty, because these same changes may create it.
             case (.notFound, _):
-                let canDoWithoutPart = assumeEmpty(part) != nil
-                guard canDoWithoutPart else { throw error }
+                let wasAssumedEmpty = assumeEmpty(part) != nil
+                guard wasAssumedEmpty else { throw error }
             case (.forbidden, _):
                 guard let partDescription = assumeEmpty(part) else { throw error }
                 unreadable.insert("\(partDescription) (this user may not read them)")
@@ -261,7 +261,8 @@ struct TopologyExcerpt: Sendable {
     }
 
     /// Stores an empty value for a part that could not be read, and returns a description of it, such as "the queues of
-    /// vhost a". Returns nil if no prediction is possible without the part.
+    /// vhost a". Returns nil if no prediction is possible without the part. For statistics and bindings, it marks the
+    /// vhost as fully read, so that whatever is missing counts as absent.
     private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
         case .settings(let id), .statistics(let id), .owner(let id):
@@ -291,7 +292,8 @@ struct TopologyExcerpt: Sendable {
     }
 
     /// Fetches a part from the broker and stores it. The first connection, and the first few queues and lists of
-    /// bindings, are requested individually. After that, the whole list is requested instead.
+    /// bindings, are requested individually. After that, or if no URL can address the object, the whole list is
+    /// requested instead.
     private mutating func request(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
         switch part {
         case .broker: capabilities = try await endpoint.capabilities()
@@ -317,6 +319,7 @@ struct TopologyExcerpt: Sendable {
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
             owners[id] = .some(queue?.owner?.name)
+            // The same response has the statistics, so keep them too.
             measuredQueues[id] = .some(queue)
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
         case .statistics(let id):

@@ -103,8 +103,10 @@ struct ByteUse: Sendable {
         func bytes(_ queue: QueueFacts) -> Double {
             let bodyBytes = Double(queue.record.info?.messageBytes.asCount ?? 0)
             let reportedMemory = Double(queue.record.info?.memory.asCount ?? 0)
-            // On disk only the bodies count. An empty queue has no bodies, so its own memory is not counted either.
-            guard resource == .memory, queue.latest.total > 0 else { return bodyBytes }
+            // On disk only the bodies count.
+            guard resource == .memory else { return bodyBytes }
+            // An empty queue is not blamed for the memory that the queue itself needs.
+            guard queue.latest.total > 0 else { return bodyBytes }
             // A quorum queue keeps message bodies in memory, but its reported memory omits them. A classic queue pages
             // its bodies out to disk.
             return queue.record.type == .quorum ? max(reportedMemory, bodyBytes) : reportedMemory

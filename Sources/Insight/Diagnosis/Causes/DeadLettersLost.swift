@@ -13,7 +13,8 @@ struct DeadLettersLost: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let rejected = queue.disappearingSymptom?.rejected else { return nil }
-            // A few rejections in an otherwise healthy queue without a dead-letter exchange are probably deliberate.
+            // A few rejections in an otherwise healthy queue without a dead-letter exchange are probably deliberate,
+            // so they are reported only for information.
             return Self(rejected: rejected).detection(
                 rejected.isDeliberate ? .info : .critical, queue.object,
                 with: rejected.fate.objects(in: queue.id.vhost),

@@ -21,7 +21,8 @@ struct ForwardingRefused: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard queue.rules.refusesWhenFull, let limit = queue.reachedLimit else { return nil }
-            let fullFor = queue.ready.duration { $0 >= queue.latest.ready }
+            // The queue is at its limit now, so it has been full for as long as it has held this many messages.
+            let fullFor = queue.ready.duration(while: { $0 >= queue.latest.ready })
             guard fullFor >= facts.periods.recent,
                 let forwarder = facts.connectedForwarders.first(where: { isRefused($0, by: queue) })
             else { return nil }
@@ -46,8 +47,8 @@ struct ForwardingRefused: ProblemRule {
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
         // If the source queue is unknown, the only sign is that messages published to the full queue are not stored.
         guard let source = facts.source(of: forwarder) else {
-            let losesUndeliveredMessages = queue.unreadRate != nil
-            return losesUndeliveredMessages
+            // Such messages look as if they had left the queue undelivered, which is what `unreadRate` measures.
+            return queue.unreadRate != nil
         }
         // No counter includes the messages of a local shovel, so take a backlog in its source as the sign instead.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }

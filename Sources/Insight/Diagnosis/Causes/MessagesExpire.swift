@@ -21,7 +21,7 @@ struct MessagesExpire: ProblemRule {
             let expiry = queue.disappearingSymptom?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
             // If a delay queue's dead letters cannot be routed, its messages will be lost when they expire. Report that
-            // before the first one does.
+            // before the first one does. A queue at its length limit is left to `QueueFull`.
             let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil
             guard expiry != nil || willLose else { return nil }
             let cause = Self(

@@ -86,7 +86,10 @@ struct MissedHeartbeats: ProblemRule {
         // messages and an unchanged redelivery count, or an idle time.
         let idle = -1
         let attemptNumbers = history.map { $0.unacked > 0 ? $0.redelivered : idle }
-        let attemptRows = attemptNumbers.rows.filter { $0.value > idle && $0.until > history.end - seconds }
+        let attemptRows = attemptNumbers.rows.filter { row in
+            let isAttempt = row.value > idle
+            return isAttempt && row.until > history.end - seconds
+        }
         return attemptRows.map { $0.until - $0.time }.max() ?? 0
     }
 

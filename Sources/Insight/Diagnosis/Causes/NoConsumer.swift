@@ -36,9 +36,8 @@ struct NoConsumer: ProblemRule {
                 queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
             let isGrowing = queue.ready.growth(over: min(unattendedSeconds, facts.periods.trend)) != nil
             // Only one policy applies to a queue. If another policy outranks the one with the dead-letter exchange, a
-            // delay queue stops passing its messages on.
-            let isDisplaced =
-                !queue.wasConsumed && queue.rules.deadLetterExchange == nil && queue.deadLetterFate.isBroken
+            // delay queue stops passing its messages on. A queue that never had a consumer is probably a delay queue.
+            let isDisplaced = !queue.wasConsumed && queue.hasOutrankedDeadLetterPolicy
             return Self(
                 ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0,
                 unattendedSeconds: unattendedSeconds,
@@ -129,6 +128,12 @@ struct NoConsumer: ProblemRule {
 }
 
 extension QueueFacts {
+    /// Whether a policy would give the queue a dead-letter exchange, if another policy did not outrank it.
+    fileprivate var hasOutrankedDeadLetterPolicy: Bool {
+        guard rules.deadLetterExchange == nil, case .displaced = deadLetterFate else { return false }
+        return true
+    }
+
     fileprivate var hasOnlyInactiveConsumers: Bool {
         guard let listedConsumers = record.consumers, !listedConsumers.isEmpty else { return false }
         return listedConsumers.allSatisfy { $0.active == false }

@@ -36,12 +36,14 @@ struct RedeliveryLoop: ProblemRule {
             let clients = queue.consumers.compactMap(\.client)
             // More consumers have subscribed recently than the queue has now, so some must have left again.
             let isCrashing = queue.record.newConsumerCounts.change(over: facts.periods.trend) > clients.count
+            // With several consumers, any of them may be at fault, so none is named.
+            let clientsAtFault = clients.count == 1 ? clients : []
             let cause = Self(
                 isCertain: loop.isLoop, redeliveriesPerSecond: loop.perSecond, acksPerSecond: loop.acksPerSecond,
                 period: loop.period,
                 isCrashing: isCrashing,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
-                clients: clients.count == 1 ? clients : [])
+                clients: clientsAtFault)
             // Include the users of crashing consumers, so that their connection churn is shown as an effect of the
             // loop.
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []

@@ -34,7 +34,8 @@ struct StuckConsumer: ProblemRule {
             let isConsumerTimeout = ConsumerTimeout(queue) != nil
             guard !isConsumerTimeout else { return nil }
             let firstHolder = holders[0]
-            let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
+            let hasNeverSettled = queue.latest.settled == 0
+            let isFirstJob = holders.allSatisfy { $0.held == 1 } && hasNeverSettled
             // Chart the acks of the stalled consumer's channel if its history covers the stall, or else those of the
             // queue.
             let acks = firstHolder.consumer?.channel?.map(\.settled).ifCovering(longestStall) ?? queue.settled

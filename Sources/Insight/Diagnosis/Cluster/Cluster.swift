@@ -91,7 +91,7 @@ package struct Cluster: Hashable, Sendable, Codable {
     package var sides: [[String]] {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func canReach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
-            // Unless each node is polled, the cut links are the only evidence.
+            // Unless each node is asked individually, the cut links are the only evidence.
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
             guard isApart(one) == isApart(other) else { return false }
             // Two nodes of the majority reach each other. Two nodes that are both apart from the majority are assumed

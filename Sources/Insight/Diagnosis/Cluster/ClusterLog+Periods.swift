@@ -59,11 +59,13 @@ extension ClusterLog {
     package func periods(of queue: Queue) -> [Period] {
         var periods: [Period] = []
         for event in events where event.isAbout(queue.id) {
-            let openIndex = periods.indices.last.flatMap { periods[$0].end == nil ? $0 : nil }
+            let openIndex = periods.last?.end == nil ? periods.indices.last : nil
             switch event.kind {
+            // A period ends when the queue has a leader again, or when its state is no longer known.
             case .observed where event.state == .unknown, .leaderElected, .promoted, .available:
                 if let openIndex { periods[openIndex].close(by: event) }
             case .leaderLost, .unavailable, .observed:
+                // The period begins without a state, which stands for an election.
                 if openIndex == nil { periods.append(Period(event, nil, until: queue.leaderlessAt ?? now)) }
                 // A polled queue may have had a leader between two polls, so the period is certain only from this event
                 // on.
@@ -154,10 +156,13 @@ extension ClusterTimeline.Event {
         if let state { return state }
         return switch (kind, fault) {
         case (.nodeDown, .node(_, .pause)?): .paused
+        // A restart begins with a graceful shutdown.
         case (.nodeDown, .node(_, .restart)?): .stopped
         case (.nodeDown, .node?): .crashed
         case (.nodeDown, _): .down
-        case (.nodeUp, .node(_, .resume)?), (.nodeServing, _), (.removed, _): .running
+        case (.nodeUp, .node(_, .resume)?), (.nodeServing, _): .running
+        // A node that has been removed from the cluster is no longer missing, so this ends its unhealthy period.
+        case (.removed, _): .running
         case (.nodeUp, _): .starting
         case (.minority, _): .minority
         case (.drained, _): .draining

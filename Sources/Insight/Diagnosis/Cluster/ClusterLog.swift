@@ -14,6 +14,8 @@ package struct ClusterLog: Hashable, Sendable {
     /// How long confirms are kept, in milliseconds. This is twice as long as an endpoint keeps them, so that nothing is
     /// lost between responses.
     static let span = Double(ClusterTimeline.secondsMax) * 2_000
+    /// The longest span of confirms in a frozen copy of the log, in milliseconds.
+    private static let frozenSpan = 2 * span
     static let maxEvents = 400
     /// The number of leader changes that are kept for each queue.
     static let maxLeaders = 100
@@ -44,8 +46,8 @@ package struct ClusterLog: Hashable, Sendable {
 
         /// Whether several nodes hold the queue's contents.
         package var isReplicated: Bool { type != .classic || members.count > 1 }
-        /// Whether the queue may have a leader although none is known, because no recent response showed it without
-        /// one.
+        /// Whether it is uncertain that the queue has no leader: the polls name none, but no recent one has shown the
+        /// queue to be leaderless either.
         package func isLeaderUnknown(at now: Double) -> Bool {
             guard let leaderlessAt else { return false }
             let wasNeverSeenLeaderless = leaderlessAt == 0
@@ -103,11 +105,13 @@ package struct ClusterLog: Hashable, Sendable {
         clients = answer.clients
         merge(answer.events)
         setStates(answer.nodes.map { ($0.name, $0.state) })
+        // Only Warren's own timeline needs this correction.
         update(isPolled ? answer.queues : answer.queues.map(withMinorityNodesOffline))
     }
 
     /// Marks a queue's members as offline if their nodes are in a minority. Warren lists a member as online while its
-    /// node runs, but such a node has closed its clients' connections.
+    /// node runs, but such a node has closed its clients' connections. If that leaves the queue without a majority,
+    /// its leader is cleared too.
     private func withMinorityNodesOffline(_ queue: ClusterTimeline.Queue) -> ClusterTimeline.Queue {
         guard queue.type.needsMajority, queue.online.contains(where: { cluster[$0]?.state == .minority }) else {
             return queue
@@ -122,9 +126,12 @@ package struct ClusterLog: Hashable, Sendable {
     /// the state in which each node was found. Call this before merging `answer`.
     package mutating func noteGap(before answer: ClusterTimeline) {
         let timelineStart = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
-        guard now > 0, now < timelineStart else { return }
-        append(Event(at: now, kind: .observed, node: "", state: .unknown))
+        let previousTimelineEnd = now
+        let hasPreviousTimeline = previousTimelineEnd > 0
+        guard hasPreviousTimeline, previousTimelineEnd < timelineStart else { return }
+        append(Event(at: previousTimelineEnd, kind: .observed, node: "", state: .unknown))
         for node in answer.nodes {
+            // Look for an event of the node itself that would give a running node a new state.
             let hasChangedState = answer.events.contains {
                 $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
             }
@@ -228,13 +235,16 @@ package struct ClusterLog: Hashable, Sendable {
             return event
         }
         let indexByEvent = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
+        // Only in a timeline that the broker records itself do several members report the same loss.
+        let mayRepeatLosses = !isPolled
         var newEvents: [Event] = []
         for event in newer {
             if let index = indexByEvent[withoutText(event)] {
                 events[index] = event
-            } else if isPolled || !isSameLoss(event, among: events + newEvents) {
-                newEvents.append(event)
+                continue
             }
+            let isRepeatedLoss = mayRepeatLosses && isSameLoss(event, among: events + newEvents)
+            if !isRepeatedLoss { newEvents.append(event) }
         }
         for event in newEvents { append(event) }
     }
@@ -248,10 +258,10 @@ package struct ClusterLog: Hashable, Sendable {
             $0.node == event.node && $0.queue.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact
                 && $0.at <= event.at
         }
-        // If the node was elected again since its last loss, this is another one.
         guard let lastChange = earlierEvents.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {
             return false
         }
+        // If the node was elected again since its last loss, this is another one.
         return lastChange.kind == .leaderLost && lastChange.term == event.term
             && event.at - lastChange.at <= Incident.consequenceSpan
     }
@@ -281,7 +291,7 @@ package struct ClusterLog: Hashable, Sendable {
         queue.members = newerQueue.members
         queue.online = newerQueue.online
         if let track = newerQueue.track {
-            let hasRoomAfterExtending = queue.track?.extend(by: track, atMost: 2 * Self.span) == true
+            let hasRoomAfterExtending = queue.track?.extend(by: track, atMost: Self.frozenSpan) == true
             if hasRoomAfterExtending { return }
         }
         guard queue.recoveredAt == nil, let lastConfirm = queue.track?.lastConfirm else { return }

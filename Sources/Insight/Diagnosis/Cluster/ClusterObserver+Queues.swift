@@ -70,18 +70,20 @@ extension ClusterObserver {
     /// Records the reported leaders and members of some queues, and starts to watch those that are new. A report that
     /// may be out of date is ignored. `from` is when the request was sent.
     package mutating func record(_ reports: [QueueLeadership], from: Double) {
+        let isFromCurrentObservation = from >= observationLostAt
         // While a load balancer leads to nodes that contradict each other, no list can be trusted.
-        guard from >= observationLostAt, !cluster.isDivided else { return }
+        guard isFromCurrentObservation, !cluster.isDivided else { return }
+        let oldestDataAt = from - Self.listAge
         for report in reports {
             guard let index = queues.firstIndex(where: { $0.report.id == report.id }) else {
-                queues.append(WatchedQueue(report: report, reportedAt: from - Self.listAge...log.now))
+                queues.append(WatchedQueue(report: report, reportedAt: oldestDataAt...log.now))
                 continue
             }
             let hasMemberStatuses = !report.replicas.isEmpty
             if hasMemberStatuses {
                 record(report.replicas, of: report.id, from: from)
             } else if isCurrent(report, requestedAt: from, replacing: queues[index]) {
-                store(report, at: index, validFrom: from - Self.listAge)
+                store(report, at: index, validFrom: oldestDataAt)
             }
         }
         updateQueues()
@@ -120,8 +122,8 @@ extension ClusterObserver {
     }
 
     /// Whether a report of a queue's members can be used to determine its leader. It cannot be used while it fails to
-    /// reach a node that the cluster still regards as available. It must also reach a majority of the members, unless
-    /// all the unreachable ones are known to be unavailable.
+    /// reach a node that the cluster still regards as available. At least one member must be running. The report must
+    /// also reach a majority of the members, unless all the unreachable ones are known to be unavailable.
     private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
         // An element is nil if the member's node is not in the cluster's list.
         let unreachableNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
@@ -133,9 +135,11 @@ extension ClusterObserver {
     }
 
     /// Logs an event for each node that has come back, once its members of all watched queues have caught up.
+    /// `from` is when the report was requested.
     private mutating func logCaughtUpNodes(in report: QueueLeadership, from: Double) {
         for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
-            let hostedQueues = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
+            let queuesWithMemberStatuses = queues.filter { !$0.report.replicas.isEmpty }
+            let hostedQueues = queuesWithMemberStatuses.filter { $0.report.members.contains(node) }
             guard hostedQueues.allSatisfy({ $0.report.caughtUp.contains(node) }) else { continue }
             catchingUp.remove(node)
             log.append(Event(at: log.now, notBefore: cluster[node]?.notBefore ?? from, kind: .caughtUp, node: node))
@@ -154,10 +158,12 @@ extension ClusterObserver {
     /// Bridging Theory and Practice", §9.6). `from` is when the request was sent.
     package mutating func record(terms: [QueueID: Int], from: Double) {
         for (index, queue) in queues.enumerated() {
-            guard let number = terms[queue.report.id], number >= queue.term?.number ?? 0 else { continue }
+            let highestKnownTerm = queue.term?.number ?? 0
+            guard let number = terms[queue.report.id], number >= highestKnownTerm else { continue }
             var began = queue.term?.began
             if let previousTerm = queue.term, number > previousTerm.number {
-                began = min(previousTerm.seenAt, log.now)...log.now
+                let earliestStart = min(previousTerm.seenAt, log.now)
+                began = earliestStart...log.now
             }
             queues[index].term = (number: number, seenAt: from, began: began)
         }
@@ -184,8 +190,9 @@ extension ClusterObserver {
         let report = queue.report
         let nodes = report.members.compactMap { cluster[$0] }
         let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { ($0.since ?? 0) < ($1.since ?? 0) }
-        let isDown =
-            report.needsMajority ? awayNodes.count * 2 >= report.members.count : awayNodes.count == report.members.count
+        let lacksMajority = awayNodes.count * 2 >= report.members.count
+        let areAllAway = awayNodes.count == report.members.count
+        let isDown = report.needsMajority ? lacksMajority : areAllAway
         if isDown, let cause = awayNodes.last {
             let seenAt = awayNodes.compactMap { lastSeen[$0.name]?.at }.min()
             return Judgement(status: .down, cause: cause, seenAt: seenAt)
@@ -202,7 +209,7 @@ extension ClusterObserver {
         guard let home = homeNode, home.isServing else { return Judgement(status: .unknown) }
         let hasReturnedSinceReport = reportedAt < (home.since ?? -.infinity)
         if hasReturnedSinceReport {
-            // A transient queue was deleted when the node went down.
+            // A transient queue is deleted when its node goes down, so after a logged outage it may no longer exist.
             if report.isDurable == false, queue.isLoggedAsLeaderless { return Judgement(status: .unknown) }
             // A durable queue is available again, because it is recovered before the node serves clients.
             return Judgement(status: .led(by: home.name), cause: home)
@@ -232,8 +239,10 @@ extension ClusterObserver {
             return Judgement(status: .electing, seenAt: report.replicas.isEmpty ? nil : reportedAt)
         }
         guard let node = cluster[leader] else { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
-        // A leader on a drained node does not count as lost, because such a node hands its queues over.
-        if node.isAway || node.state == .degraded {
+        // A degraded node runs no members of quorum queues, so a leader there is lost. A drained node matches neither
+        // test, because it hands its queues over.
+        let isLeaderLost = node.isAway || node.state == .degraded
+        if isLeaderLost {
             // If the node failed before it was first seen, another leader may have been elected long ago.
             let wasSeenRunning = lastRunningAt[leader] != nil
             return Judgement(status: wasSeenRunning ? .electing : .unknown, cause: node)
@@ -254,8 +263,8 @@ extension ClusterObserver {
             var entry = ClusterTimeline.Queue(
                 vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
                 members: queue.members, online: queue.online)
-            // A time of 0 means that the leader is merely unknown, rather than seen to be missing.
             let seenLeaderlessAt = watched.status == .unknown ? nil : watched.seenAt
+            // A time of 0 means that the leader is merely unknown, rather than seen to be missing.
             if queue.leader == nil { entry.leaderlessAt = seenLeaderlessAt ?? 0 }
             return entry
         }
@@ -281,7 +290,7 @@ extension ClusterObserver {
         let old = queue
         // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
         // report named may have been elected and lost in between.
-        let unobservedFor = new.seenAt.map { $0 - (old.seenAt ?? $0) } ?? 0
+        let unobservedFor: Double = if let earlier = old.seenAt, let later = new.seenAt { later - earlier } else { 0 }
         let mayBeAnotherLoss = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
@@ -300,6 +309,7 @@ extension ClusterObserver {
         case .electing, .down:
             describeLoss(new, of: old, in: &event)
             queue.isLoggedAsLeaderless = true
+            // If the loss was inferred rather than seen, use the earliest time that it may date from; 0 means unknown.
             queue.seenAt = new.seenAt ?? event.notBefore ?? 0
         case .unknown:
             // End the outage in the log, because it is no longer known to continue.
@@ -311,18 +321,18 @@ extension ClusterObserver {
         appendInOrder(event, about: old.report.id)
     }
 
-    /// Creates the event for a change of a queue's status. Its kind says that the queue has lost its leader, so for any
-    /// other change the caller must replace the kind.
+    /// Creates the event for a change of a queue's status. Its kind says that the queue has lost its leader, or is
+    /// unavailable if it is not replicated, so for any other change the caller must replace the kind.
     private func baseEvent(for old: WatchedQueue, becoming new: Judgement) -> Event {
         let report = old.report
         // If a node caused the change, the event takes that node's times. Otherwise the change happened between the
         // last confirmation of the old status and the latest report.
-        let at = new.cause?.since ?? old.reportedAt.upperBound
+        let notAfter = new.cause?.since ?? old.reportedAt.upperBound
         let notBefore: Double? = if let cause = new.cause { cause.notBefore } else { old.seenAt }
         let formerLeader = old.leader?.node ?? report.leader ?? report.members.first ?? ""
         return Event(
-            at: at, notBefore: notBefore, kind: report.isReplicated ? .leaderLost : .unavailable, node: formerLeader,
-            vhost: report.id.vhost, queue: report.id.name)
+            at: notAfter, notBefore: notBefore, kind: report.isReplicated ? .leaderLost : .unavailable,
+            node: formerLeader, vhost: report.id.vhost, queue: report.id.name)
     }
 
     /// Changes `event` to say that `leader` was elected, or that the queue is available again without an election.
@@ -335,11 +345,11 @@ extension ClusterObserver {
         event.node = leader
         event.term = report.term
         event.notBefore = event.notBefore ?? old.seenAt
-        // If the start of the leader's term was seen, that dates the election more precisely.
-        if let term = old.term, term.number == report.term, let began = term.began,
-            began.upperBound > old.seenAt ?? 0
-        {
-            event.notBefore = max(began.lowerBound, old.seenAt ?? 0)
+        // If the leader's term was seen to begin after the old status was last confirmed, that dates the election more
+        // precisely.
+        let oldStatusSeenAt = old.seenAt ?? 0
+        if let term = old.term, term.number == report.term, let began = term.began, began.upperBound > oldStatusSeenAt {
+            event.notBefore = max(began.lowerBound, oldStatusSeenAt)
             event.at = began.upperBound
         }
     }
@@ -351,7 +361,8 @@ extension ClusterObserver {
         if new.status == .down, report.needsMajority {
             event.text = lossOfMajority(among: report.members)
             // If the leader's own node is healthy, name the node whose loss cost the majority instead.
-            if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
+            let formerLeader = event.node
+            if let cause = new.cause, cluster[formerLeader]?.state == .running { event.node = cause.name }
         }
         event.notBefore = earliestLoss(of: old, causedBy: new.cause)
         if event.notBefore == nil {

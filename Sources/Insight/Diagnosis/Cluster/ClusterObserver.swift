@@ -5,14 +5,16 @@ import WarrenManagementModel
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
-    /// How long a node keeps its state without new evidence, before it becomes `unknown`. Twice the
-    /// ``nodeListInterval`` is added to it.
+    /// How long a node keeps its state without new evidence, before it becomes `unknown`. The
+    /// ``pollingAllowance`` is added to it.
     private static let lifetime: Milliseconds = 20_000
+    /// How long a proof that a node has its data stays valid.
+    private static let dataProofLifetime: Milliseconds = 2 * lifetime
     /// The extra time that is added to ``lifetime`` while the broker's lists are stalled by a silent node, because a
     /// report then takes up to 24 s.
     private static let stalledListAllowance: Milliseconds = 8_000
-    /// The longest time without an answer from any node before the log records an unobserved period. Twice the
-    /// ``nodeListInterval`` is added to it.
+    /// The longest time without an answer from any node before the log records an unobserved period. The
+    /// ``pollingAllowance`` is added to it.
     private static let maxSilence: Milliseconds = 10_000
     /// The longest response time that is expected of a node that is slow but still running.
     private static let maxDelay: Milliseconds = 5_000
@@ -35,6 +37,8 @@ package struct ClusterObserver: Sendable {
     package internal(set) var log = ClusterLog(isPolled: true)
     /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
     package var nodeListInterval = 0.0
+    /// The time that is added to a timeout, so that it does not run out merely because one list of nodes is missed.
+    private var pollingAllowance: Double { 2 * nodeListInterval }
     var queues: [WatchedQueue] = []
     /// The nodes that were unavailable, and that still have a member of a watched queue that is behind its leader.
     var catchingUp: Set<String> = []
@@ -43,9 +47,9 @@ package struct ClusterObserver: Sendable {
     private(set) var observationLostAt = -Double.infinity
 
     private var evidence = NodeEvidence()
-    /// The last known state of each node. `at` is the time of the latest evidence for that state, and `notedAt` is when
-    /// that evidence was evaluated.
-    private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
+    /// The last known state of each node. `at` is the time of the latest evidence for that state, and `evaluatedAt` is
+    /// when that evidence was evaluated.
+    private(set) var lastSeen: [String: (state: NodeState, at: Double, evaluatedAt: Double)] = [:]
     /// For each node that has stopped running, when it was last seen running. A node that was never seen running has no
     /// entry.
     private(set) var lastRunningAt: [String: Double] = [:]
@@ -55,7 +59,7 @@ package struct ClusterObserver: Sendable {
     /// When each node started according to its uptime, and when that uptime was requested.
     private var starts: [String: (at: Double, seenAt: Double)] = [:]
     /// For each cut link, the time of the latest evidence of the cut, and when that evidence was last evaluated.
-    private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, notedAt: Double)] = [:]
+    private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, evaluatedAt: Double)] = [:]
     /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
     private var joining: [String: Double] = [:]
     /// When the last answer from any node arrived. Nil before the first answer, and after the nodes have been silent
@@ -99,7 +103,7 @@ package struct ClusterObserver: Sendable {
     ///   - wallClock: Seconds since 1970.
     package mutating func advance(to now: Double, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
-        if let heardAt, now - heardAt > Self.maxSilence + 2 * nodeListInterval { beginUnobservedPeriod() }
+        if let heardAt, now - heardAt > Self.maxSilence + pollingAllowance { beginUnobservedPeriod() }
         if now - judgedAt >= Self.judgingInterval { judge() }
         updateOutOfContact()
     }
@@ -128,7 +132,7 @@ package struct ClusterObserver: Sendable {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
             return
         }
-        // A refusal counts at once. Silence counts only once it has lasted longer than a slow node would take.
+        // Silence counts only once it has lasted longer than a slow node would take. Any other failure counts at once.
         log.cluster.isOutOfContact = failure != .silent || log.now - heardAt > Self.maxDelay
     }
 
@@ -136,7 +140,8 @@ package struct ClusterObserver: Sendable {
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= observationLostAt else { return }
         // A failed request says nothing about its node while no node answers, because the console may be offline.
-        guard signal.isAnswered || heardAt != nil else { return }
+        let hasAnyNodeAnsweredLately = heardAt != nil
+        guard signal.isAnswered || hasAnyNodeAnsweredLately else { return }
         if signal.isAnswered {
             // A stalled response may contain data that is as old as its request.
             let wasStalled = signal.to - signal.from > NodeEvidence.minStallTime
@@ -150,7 +155,8 @@ package struct ClusterObserver: Sendable {
         evidence.record(signal, known: cluster)
         if evidence.names != previousNames {
             // The first list, or a list that may come from a stray node, does not show that a node joined or left.
-            let isRealChange = wasListed && evidence.listedAloneTimes.isEmpty
+            let hasStrayNode = !evidence.listedAloneTimes.isEmpty
+            let isRealChange = wasListed && !hasStrayNode
             updateMembership(logsChanges: isRealChange, signal)
         }
         // Skip judging the nodes after a successful heartbeat that changed nothing, which is the usual case.
@@ -167,7 +173,7 @@ package struct ClusterObserver: Sendable {
             apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, skipsEventIfRunning: true)
         }
         updateQueues()
-        // An event without a node applies to all nodes.
+        // An event without a node applies to all nodes. It replaces the events that were skipped above.
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
         heardAt = nil
         observationLostAt = log.now
@@ -206,7 +212,9 @@ package struct ClusterObserver: Sendable {
         log.cluster.nodes = evidence.names.sorted().map { name in
             if let node = previousCluster[name] { return node }
             if logsChanges {
-                log.append(Event(at: signal.to, notBefore: signal.from - Self.maxSilence, kind: .joined, node: name))
+                // A new node has no earlier sighting to date the event by, so the earliest time is an estimate.
+                let earliestJoin = signal.from - Self.maxSilence
+                log.append(Event(at: signal.to, notBefore: earliestJoin, kind: .joined, node: name))
                 joining[name] = signal.to
             }
             return ClusterNode(name: name, state: .unknown)
@@ -219,11 +227,13 @@ package struct ClusterObserver: Sendable {
         for (name, uptime) in uptimes.sorted(by: <) {
             guard let node = cluster[name], node.isServing else { continue }
             let start = signal.to - Double(uptime)
-            guard let previousStart = starts.updateValue((start, signal.from), forKey: name) else { continue }
-            // A computed start time is imprecise. It shows a restart only if it is clearly later than the previous
-            // start time, and not clearly earlier than the previous poll.
-            let hasRestarted =
-                start > previousStart.at + Self.startError && start > previousStart.seenAt - Self.maxDelay
+            guard let previousStart = starts.updateValue((at: start, seenAt: signal.from), forKey: name) else {
+                continue
+            }
+            // A computed start time is imprecise, so both comparisons have a margin.
+            let isAfterPreviousStart = start > previousStart.at + Self.startError
+            let mayBeAfterPreviousPoll = start > previousStart.seenAt - Self.maxDelay
+            let hasRestarted = isAfterPreviousStart && mayBeAfterPreviousPoll
             guard hasRestarted else { continue }
             guard !hasLoggedOutage(of: name, startedAt: start, lastSeenAt: previousStart.seenAt) else { continue }
             // The node was down at some time between `servedAt`, when it was last seen before the restart, and
@@ -253,8 +263,9 @@ package struct ClusterObserver: Sendable {
     /// Updates the state of each node from the current evidence, and then the links and the watched queues.
     private mutating func judge() {
         let now = log.now
-        // While no node answers, it is not yet known whether this time will count as observed.
-        guard let heardAt, now - heardAt < Self.maxAnswerAge + nodeListInterval else { return }
+        // Judge nothing while an answer is overdue, because the silence may turn out to be an unobserved period.
+        let overdueAfter = Self.maxAnswerAge + nodeListInterval
+        guard let heardAt, now - heardAt < overdueAfter else { return }
         judgedAt = now
         evidence.expire(at: now)
         for node in cluster.nodes { judge(node, at: now) }
@@ -264,12 +275,12 @@ package struct ClusterObserver: Sendable {
 
     /// Updates the state of one node. Without new evidence, it keeps its state until that becomes doubtful.
     private mutating func judge(_ node: ClusterNode, at now: Double) {
-        let seenAt = lastSeen[node.name]?.at ?? -.infinity
+        let lastSeenAt = lastSeen[node.name]?.at ?? -.infinity
         let wasServing = lastSeen[node.name]?.state.isServing ?? true
-        var verdict = evidence.verdict(on: node, lastSeenAt: seenAt, wasServing: wasServing, in: cluster)
+        var verdict = evidence.verdict(on: node, lastSeenAt: lastSeenAt, wasServing: wasServing, in: cluster)
         verdict = allowForJoining(verdict, on: node, at: now)
-        if let proposal = verdict, isOutdated(proposal, on: node, lastSeenAt: seenAt) { verdict = nil }
-        let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= seenAt
+        if let proposal = verdict, isOutdated(proposal, on: node, lastSeenAt: lastSeenAt) { verdict = nil }
+        let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= lastSeenAt
         let keepsState = verdict == nil || verdict?.state == node.state
         if hasNoNewEvidence, keepsState, let doubt = reasonToDoubt(node, at: now) {
             verdict = unknownVerdict(since: now, doubt)
@@ -309,7 +320,7 @@ package struct ClusterObserver: Sendable {
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
     private func reasonToDoubt(_ node: ClusterNode, at now: Double) -> String? {
         guard let lastSighting = lastSeen[node.name] else { return nil }
-        let timeWithoutEvidence = now - lastSighting.notedAt
+        let timeWithoutEvidence = now - lastSighting.evaluatedAt
         // If a peer has lost its majority since this node was last seen, the reason may be that this node has failed.
         let minorityPeer = cluster.nodes.first { $0.state == .minority && ($0.since ?? now) >= lastSighting.at }
         if node.isServing, timeWithoutEvidence > Self.lifetimeBesideMinority, let minorityPeer {
@@ -321,13 +332,14 @@ package struct ClusterObserver: Sendable {
             return "is missed by some of the nodes that were asked"
         }
         // An unresponsive node has shown a sign of life, but no report has followed to say what state it is in now.
-        let awaitedSince = max(lastSighting.notedAt, evidence.answeringSince(node.name) ?? 0)
+        let awaitedSince = max(lastSighting.evaluatedAt, evidence.answeringSince(node.name) ?? 0)
         let wasUnresponsive = [.down, .stopped, .silent].contains(node.state)
         let hasHadTimeToRejoin = now - awaitedSince > Self.rejoinTime
         if wasUnresponsive, hasHadTimeToRejoin, evidence.lastSign(of: node.name) > lastSighting.at {
             return "responds again, but is not yet known to have rejoined its peers"
         }
-        let lifetime = Self.lifetime + 2 * nodeListInterval + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
+        let stallAllowance = cluster.hasHangingLists ? Self.stalledListAllowance : 0
+        let lifetime = Self.lifetime + pollingAllowance + stallAllowance
         return timeWithoutEvidence > lifetime ? "is missing from recent responses" : nil
     }
 
@@ -372,9 +384,10 @@ package struct ClusterObserver: Sendable {
         let state = verdict.state
         let wasRunning = (lastSighting?.state ?? .running) == .running
         let stopsRunning = wasRunning && state != .running && state != .unknown
-        let lastServedAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
-        // The change happened after `notBefore`, when the old state was last seen, and no later than `since`.
-        var notBefore = stopsRunning ? lastServedAt : lastSighting?.at
+        let lastHealthyAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
+        // The change happened after `notBefore`, when the old state was last seen, and no later than `since`. For
+        // a node that stops running, `notBefore` is when it was last seen to be healthy.
+        var notBefore = stopsRunning ? lastHealthyAt : lastSighting?.at
         // The new state is normally dated by its first evidence. If that is no later than `notBefore`, use its latest
         // evidence instead.
         let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
@@ -395,9 +408,11 @@ package struct ClusterObserver: Sendable {
         let state = verdict.state
         let hasNewEvidence = verdict.seenAt > (lastSighting?.at ?? -.infinity) || state != old.state
         if hasNewEvidence {
-            lastSeen[old.name] = (state: state, at: verdict.seenAt, notedAt: log.now)
+            lastSeen[old.name] = (state: state, at: verdict.seenAt, evaluatedAt: log.now)
         } else {
-            lastSeen[old.name] = (state: state, at: lastSighting?.at ?? 0, notedAt: lastSighting?.notedAt ?? log.now)
+            lastSeen[old.name] = (
+                state: state, at: lastSighting?.at ?? 0, evaluatedAt: lastSighting?.evaluatedAt ?? log.now
+            )
         }
     }
 
@@ -420,8 +435,9 @@ package struct ClusterObserver: Sendable {
             default: .observed
             }
         // Events for a failed or drained node need no explanation, unless only one peer has reported the failure.
-        let restsOnOneObserver = node.seenFrom != nil && node.state != .stopped
-        let needsEvidence = restsOnOneObserver || ![.nodeDown, .drained].contains(kind)
+        let isSelfExplanatory = kind == .nodeDown || kind == .drained
+        let isUnconfirmedFailure = node.seenFrom != nil && node.state != .stopped
+        let needsEvidence = !isSelfExplanatory || isUnconfirmedFailure
         return Event(
             at: node.since ?? log.now, notBefore: node.notBefore, kind: kind, node: node.name, state: node.state,
             text: needsEvidence && !node.evidence.isEmpty ? "it \(node.evidence)" : "")
@@ -450,12 +466,13 @@ package struct ClusterObserver: Sendable {
         of pair: NodeEvidence.Pair, _ times: (since: Double, seenAt: Double), at now: Double
     ) {
         let previousCut = cutLinks[pair]
-        cutLinks[pair] = (seenAt: max(times.seenAt, previousCut?.seenAt ?? 0), notedAt: now)
+        cutLinks[pair] = (seenAt: max(times.seenAt, previousCut?.seenAt ?? 0), evaluatedAt: now)
         guard previousCut == nil else { return }
         // The cut is dated no earlier than the link's previous event.
         let previousEvent = log.events.last { $0.link == [pair.one, pair.other] }
         let since = max(times.since, previousEvent?.at ?? 0)
-        // If the link was never seen to work, the event says only that it was already cut.
+        // If the link was never seen to work, the event says only that it was already cut. A negative `workedAt` does
+        // not count, because it is an estimate that lies before the start of the monitor's clock.
         var notBefore: Double?
         if let workedAt = evidence.links[pair]?.workedAt, workedAt >= 0 { notBefore = min(workedAt, since) }
         log.append(
@@ -467,11 +484,12 @@ package struct ClusterObserver: Sendable {
     /// Handles a cut link once the evidence no longer shows the cut. The link is logged as healed if it is seen to
     /// work. It is logged as unknown if one of its nodes has stopped serving, or after ``cutLinkLifetime``.
     private mutating func endCutIfOver(
-        of pair: NodeEvidence.Pair, _ times: (seenAt: Double, notedAt: Double), servingNodes: [String], at now: Double
+        of pair: NodeEvidence.Pair, _ times: (seenAt: Double, evaluatedAt: Double), servingNodes: [String],
+        at now: Double
     ) {
         let areBothServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
         let works = areBothServing && evidence.isConfirmed(pair, at: now)
-        let hasExpired = now - times.notedAt > Self.cutLinkLifetime
+        let hasExpired = now - times.evaluatedAt > Self.cutLinkLifetime
         guard works || !areBothServing || hasExpired else { return }
         cutLinks[pair] = nil
         log.append(
@@ -496,7 +514,7 @@ package struct ClusterObserver: Sendable {
             // A proof that the node has its data counts only if it is recent, and if neither the observation nor the
             // node's heartbeats have been interrupted since, because the node may have been wiped meanwhile.
             let oldestValidProof = max(
-                observationLostAt, evidence.heartbeatRuns[name]?.since ?? 0, now - 2 * Self.lifetime)
+                observationLostAt, evidence.heartbeatRuns[name]?.since ?? 0, now - Self.dataProofLifetime)
             return (evidence.dataProvenAt[name] ?? -.infinity) < oldestValidProof
         }
         let wasSplit = cluster.isSplit

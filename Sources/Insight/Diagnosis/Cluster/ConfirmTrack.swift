@@ -74,7 +74,7 @@ package struct ConfirmTrack: Hashable, Sendable {
     func time(of bucket: Int) -> Double { start + Double(bucket) * Self.width }
 
     /// The index of the bucket whose beginning is nearest to a time. It may lie outside the track.
-    private func bucketIndex(nearest time: Double) -> Int { Int(((time - start) / Self.width).rounded().clamped) }
+    func bucketIndex(nearest time: Double) -> Int { Int(((time - start) / Self.width).rounded().clamped) }
 
     /// The number of confirms between two times; nil if nothing was recorded between them.
     package func sum(from: Double, to: Double) -> Int? {

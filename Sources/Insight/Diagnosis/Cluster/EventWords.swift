@@ -80,8 +80,8 @@ extension ClusterTimeline.Event {
 }
 
 extension Incident {
-    /// The verb that follows the subject's name: "crashed", "lost its leader". `state` is the node's current state.
-    package func verb(_ state: NodeState?) -> String {
+    /// The verb that follows the subject's name: "crashed", "lost its leader".
+    package func verb(_ currentState: NodeState?) -> String {
         switch (cause.kind, cause.fault) {
         case (_, .node(_, .powerLoss)?): return "lost power"
         case (_, .link(_, _, .slow)?): return "has a slow link"
@@ -91,13 +91,15 @@ extension Incident {
         case (.nodeDown, _): break
         default: return "lost its leader"
         }
-        // An injected fault determines the node's state. Otherwise use the state in the event, or else the current one.
-        let stateAfterFailure = cause.fault == nil ? (cause.state ?? state) : cause.state(after: .running)
+        let recordedState = cause.state
+        // An injected fault determines the node's state. Otherwise use the recorded state, or else the current one.
+        let stateAfterFailure = cause.fault == nil ? (recordedState ?? currentState) : cause.state(after: .running)
         return switch stateAfterFailure {
         case .crashed: "crashed"
         case .paused: "paused"
         case .stopped: "was stopped"
-        case .silent where cause.state != nil: "went silent"
+        // That the node is silent now does not show that it failed by going silent.
+        case .silent where recordedState != nil: "went silent"
         default: "went down"
         }
     }

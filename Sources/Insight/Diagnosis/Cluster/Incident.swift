@@ -80,10 +80,12 @@ extension ClusterLog {
     /// Whether a queue is down now, or has been down since an incident began. A queue is down if no member can take
     /// over, so an election does not count.
     package func wasDown(_ queue: Queue, after incident: Incident?) -> Bool {
-        let hasLostOnlyNode = queue.leader == nil && !queue.isReplicated && !queue.isLeaderUnknown(at: now)
+        let isKnownToBeLeaderless = queue.leader == nil && !queue.isLeaderUnknown(at: now)
+        let hasLostOnlyNode = isKnownToBeLeaderless && !queue.isReplicated
         if hasLostOnlyNode { return true }
         guard let incident else { return false }
-        if restart(of: queue, in: incident) != nil { return true }
+        let hasOnlyNodeRestarted = restart(of: queue, in: incident) != nil
+        if hasOnlyNodeRestarted { return true }
         return periods(of: queue).contains { $0.state == .down && ($0.end?.at ?? .infinity) >= incident.earliest }
     }
 

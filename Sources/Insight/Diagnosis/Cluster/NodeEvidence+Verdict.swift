@@ -66,6 +66,8 @@ extension NodeEvidence {
     /// This many of the latest reports are searched for one that came through a load balancer.
     private static let recentReportCount = 12
     private static let outOfService = "reports that it is not in service"
+    /// Stands for an observer whose name is not known, such as one behind a load balancer.
+    private static let unknownObserver = ""
 
     /// The state that the evidence shows for a node; nil while the evidence is inconclusive. The first rule that
     /// applies decides.
@@ -175,6 +177,7 @@ extension NodeEvidence {
     /// oldest first. Node lists and reports of queue members are searched separately.
     private func minorityReports(of name: String) -> [Report] {
         guard reports.contains(where: { $0.standing == .minority }) else { return [] }
+        // Unlike `finds`, this also accepts a slow list that shows the node as reachable.
         let decidedReports = reports.filter { $0.standing != .undecided && $0.reaches[name]?.isMiss == false }
         var latestInMinority: [Report] = []
         for isList in [false, true] {
@@ -207,7 +210,8 @@ extension NodeEvidence {
     /// The verdict for a node that has left its cluster and lists only itself. Nil if its peers have reported it as
     /// unreachable since then, or if it has stopped answering heartbeats.
     private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let times = listedAloneTimes[old.name], names.count > 1 else { return nil }
+        let hasPeers = names.count > 1
+        guard hasPeers, let times = listedAloneTimes[old.name] else { return nil }
         let wasMissedSince = (misses.last?.requestedAt ?? 0) > times.upperBound
         let failsHeartbeats = heartbeatRuns[old.name]?.isFailureConfirmed == true
         guard !wasMissedSince, !failsHeartbeats else { return nil }
@@ -224,8 +228,9 @@ extension NodeEvidence {
         let failingSince = run.since + (run.answer == .silent ? Self.orderMargin : 0)
         // Look for a peer that confirms the failure. A peer without a majority counts only once several heartbeats have
         // failed.
-        let firstLoss = firstPeerLoss(of: old.name, during: run)
-        let miss = misses.first { $0.receivedAt >= run.since } ?? (run.isFailureConfirmed ? firstLoss : nil)
+        let lossByAnyPeer = firstPeerLoss(of: old.name, during: run)
+        let missByMajority = misses.first { $0.receivedAt >= run.since }
+        let miss = missByMajority ?? (run.isFailureConfirmed ? lossByAnyPeer : nil)
         let isMissed = miss != nil
         // Without such a peer, the heartbeats must have failed repeatedly, and no peer may have reached the node since
         // they began to fail.
@@ -235,10 +240,11 @@ extension NodeEvidence {
         }
         // Date the failure from the first failed heartbeat if the heartbeats alone prove it, or else from the miss.
         let isProvenByHeartbeats = run.isFailureConfirmed && (foundAt[old.name] ?? 0) < failingSince
-        let missedAt = isProvenByHeartbeats ? 0 : (miss?.requestedAt ?? 0)
+        let decisiveMiss = isProvenByHeartbeats ? nil : miss
+        let since = max(run.since, decisiveMiss?.requestedAt ?? 0)
         let lastHealthyAt = [run.answeredAt, foundAt[old.name]].compactMap { $0 }.max()
         let silentVerdict = Verdict(
-            state: .silent, since: max(run.since, missedAt), seenAt: run.askedAt, notBefore: lastHealthyAt,
+            state: .silent, since: since, seenAt: run.askedAt, notBefore: lastHealthyAt,
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
         guard run.answer == .refused || isKnownNotToRun(old) else { return silentVerdict }
         return notRunningVerdict(old, misses, refining: silentVerdict, run: run, isMissed: isMissed)
@@ -266,6 +272,7 @@ extension NodeEvidence {
             verdict.state = .unknown
             verdict.since = run.askedAt
             verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
+            // While reports are stalled, a peer's report takes longer to arrive.
             let wait = reports.contains(where: \.wasStalled) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
             return run.askedAt - run.since > wait ? verdict : nil
         }
@@ -279,8 +286,8 @@ extension NodeEvidence {
     /// the failure, provided that it could reach the node until the failure began.
     private func firstPeerLoss(of name: String, during run: HeartbeatRun) -> Report? {
         let newestFirst = reports.reversed().filter { $0.reaches[name] != nil && $0.receivedAt >= run.since }
-        let reportsSinceLastFound = newestFirst.prefix { !$0.finds(name) }
-        return reportsSinceLastFound.last { report in
+        let reportsSinceLastFound: [Report] = newestFirst.prefix { !$0.finds(name) }.reversed()
+        return reportsSinceLastFound.first { report in
             guard report.reaches[name] == .gone else { return false }
             let linkWorkedAt = links[Pair(report.observer, name)]?.workedAt ?? 0
             return linkWorkedAt > run.since - Self.linkLifetime
@@ -341,8 +348,14 @@ extension NodeEvidence {
         }
 
         // If several peers miss a node that the console does not poll, they are treated as one unknown observer.
-        verdict.seenFrom = soleObserver(of: misses) ?? (heartbeatRuns[name] == nil ? "" : nil)
-        let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
+        let isPolled = heartbeatRuns[name] != nil
+        verdict.seenFrom = soleObserver(of: misses) ?? (isPolled ? nil : Self.unknownObserver)
+        let observer: String =
+            if let peer = verdict.seenFrom {
+                peer == Self.unknownObserver ? "the nodes that were asked" : peer
+            } else {
+                "the other nodes"
+            }
         // If the console polls the node directly, the heartbeats show whether it is running.
         if let run = heartbeatRuns[name] {
             if run.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
@@ -417,15 +430,16 @@ extension NodeEvidence {
         let livePeers = missedPeers.filter { peer in
             let wasUp = [.running, .draining, .cutOff].contains(peer.state) && (peer.since ?? 0) < last.requestedAt
             if wasUp, hasAnswered(peer.name, during: ownReports) { return true }
-            let isPeerWithMajority = (foundAt[peer.name] ?? 0) > first.requestedAt
-            return old.state == .cutOff && isPeerWithMajority
+            // To keep a node cut off, it is enough that a majority has found the peer since the node's first report.
+            let wasFoundByMajority = (foundAt[peer.name] ?? 0) > first.requestedAt
+            return old.state == .cutOff && wasFoundByMajority
         }
         if !livePeers.isEmpty {
             verdict.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
             return verdict
         }
-        // Keep the minority state, because in a split brain the node lists its peers as not running although their
-        // queue members respond to it.
+        // A node list that still misses the peers keeps the node in its minority. In a split brain, the node lists them
+        // as not running even though their queue members respond to it.
         if old.state == .minority, last.isList {
             verdict.state = old.state
             verdict.evidence = old.evidence
@@ -471,6 +485,7 @@ extension NodeEvidence {
     /// then its own answer will decide.
     private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
         guard let first = sightings.first, let last = sightings.last else { return nil }
+        // A single report is enough only if it waited for a silent peer.
         let hasEnoughReports = sightings.count > 1 || last.wasStalled
         let reportsForItself = reports.contains { $0.observer == old.name }
         guard hasEnoughReports, !last.isViaBalancer, !reportsForItself else { return nil }
@@ -499,8 +514,9 @@ extension NodeEvidence {
                 : nil
         }
         // The node is reachable, but its queue members were stopped. It is degraded once that has lasted long enough.
-        let hasRecentlyStoppedMembers = stopped[name].map { lastSignAt - $0.upperBound < Self.joinTime } ?? false
-        if let times = stopped[name], hasRecentlyStoppedMembers || old.state == .degraded {
+        // An old report of stopped members counts only for a degraded node, because they may have started since.
+        let isStopReportRecent = stopped[name].map { lastSignAt - $0.upperBound < Self.joinTime } ?? false
+        if let times = stopped[name], isStopReportRecent || old.state == .degraded {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
             let stoppedFor = times.upperBound - times.lowerBound
             guard stoppedFor > wait else { return nil }
@@ -522,7 +538,8 @@ extension NodeEvidence {
         guard let lastSighting, lastSighting.receivedAt > awayAt else { return false }
         let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
         if requiresMajority, !lastSighting.isOfMajority { return false }
-        // Peers list a node that was wiped as running, so one that returns must show that it has its data.
+        // Peers list a node that was wiped as running, so one that returns should show that it has its data. Without
+        // that proof, it must have been found for longer than `dataProofWait`.
         if let dataProvenAt = dataProvenAt[name], dataProvenAt < awayAt {
             let hasWaitedForProof = reports.contains {
                 $0.finds(name) && $0.requestedAt > awayAt
@@ -587,14 +604,17 @@ extension NodeEvidence {
     }
 
     /// The times of a cut that is shown by a lack of traffic between two nodes; nil unless the link has been idle for
-    /// long enough. The times are moved back, because traffic figures lag behind.
+    /// long enough, was seen idle recently, and joins nodes whose states have settled.
     private func cutShownByTraffic(between node: ClusterNode, and other: ClusterNode, at now: Double) -> Sightings? {
         guard let idle = links[Pair(node.name, other.name)]?.idle else { return nil }
         let isLongEnough = idle.upperBound - idle.lowerBound > Self.minIdleTime
         let isRecent = now - idle.upperBound < Self.maxIdleAge
         let haveNodesSettled = idle.upperBound - max(node.since ?? 0, other.since ?? 0) > Self.trafficSettleTime
         guard isLongEnough, isRecent, haveNodesSettled else { return nil }
-        return (since: idle.lowerBound - Self.idleLead, seenAt: idle.upperBound - Self.trafficAge)
+        // Both times are moved back, because traffic figures lag behind the lists that contain them.
+        let assumedCutAt = idle.lowerBound - Self.idleLead
+        let lastMeasuredAt = idle.upperBound - Self.trafficAge
+        return (since: assumedCutAt, seenAt: lastMeasuredAt)
     }
 
     /// The times of a cut that is shown by reports in which `node` cannot reach `other` although that is running; nil
@@ -604,9 +624,8 @@ extension NodeEvidence {
         if let times = disputedMisses(of: other, by: node.name, inquiry) { return times }
         // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss one end
         // and then the other.
-        let unknownObserver = ""
-        guard let otherMissed = disputedMisses(of: other, by: unknownObserver, inquiry),
-            let nodeMissed = disputedMisses(of: node, by: unknownObserver, inquiry)
+        guard let otherMissed = disputedMisses(of: other, by: Self.unknownObserver, inquiry),
+            let nodeMissed = disputedMisses(of: node, by: Self.unknownObserver, inquiry)
         else { return nil }
         let since = max(otherMissed.since, nodeMissed.since)
         let seenAt = min(otherMissed.seenAt, nodeMissed.seenAt)
@@ -615,9 +634,10 @@ extension NodeEvidence {
     }
 
     /// The times of the first and the last report in which `observer` could not reach a node, provided that another
-    /// report reached the node in between or that the link is already known to be cut. Nil otherwise.
+    /// report reached the node in between or that the link is already known to be cut. Nil otherwise, or if the
+    /// last miss is too old.
     private func disputedMisses(of node: ClusterNode, by observer: String, _ inquiry: LinkInquiry) -> Sightings? {
-        let linkWorkedAt = observer.isEmpty ? 0 : links[inquiry.pair]?.workedAt ?? 0
+        let linkWorkedAt = observer == Self.unknownObserver ? 0 : links[inquiry.pair]?.workedAt ?? 0
         // Ignore misses from before the node's last change of state, or from before the link was last seen to work.
         let after = max(node.since ?? 0, linkWorkedAt)
         let ownMisses = inquiry.misses.filter {
@@ -630,7 +650,9 @@ extension NodeEvidence {
         let wasReachedMeanwhile = reports.contains { report in
             guard report.isList == inquiry.isList, report.isOfMajority, report.finds(node.name) else { return false }
             let isAfterFirstMiss = report.requestedAt > first.requestedAt + Self.orderMargin
-            let isBeforeLastMiss = report.receivedAt < max(last.requestedAt, last.receivedAt - Self.orderMargin)
+            let isBeforeLastRequest = report.receivedAt < last.requestedAt
+            let isWellBeforeLastAnswer = report.receivedAt < last.receivedAt - Self.orderMargin
+            let isBeforeLastMiss = isBeforeLastRequest || isWellBeforeLastAnswer
             return isAfterFirstMiss && isBeforeLastMiss
         }
         return wasReachedMeanwhile || inquiry.isAlreadyCut ? (first.requestedAt, last.requestedAt) : nil
@@ -682,7 +704,10 @@ extension NodeEvidence {
         let usesBalancer = reports.suffix(Self.recentReportCount).contains { $0.isViaBalancer }
         guard usesBalancer else { return false }
         // A cut-off or stray node still answers, with its own view. A claim by a single observer is not proof of that.
-        return cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }
+        return cluster.nodes.contains { node in
+            let isClaimOfOneObserver = node.seenFrom != nil
+            return [.cutOff, .stray].contains(node.state) && !isClaimOfOneObserver
+        }
     }
 
     /// What a node has reported directly: the result of its last heartbeat and, unless that failed, which peers it

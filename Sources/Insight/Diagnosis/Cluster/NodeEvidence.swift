@@ -60,7 +60,9 @@ struct NodeEvidence: Sendable {
         func finds(_ name: String) -> Bool {
             guard reaches[name]?.isMiss == false else { return false }
             guard isList, wasStalled else { return true }
-            return receivedAt - requestedAt >= NodeEvidence.minWaitToNameSilentNode && hasMiss
+            // Trust a stalled list only if it waited as long as the later releases do, and does report a node as down.
+            let hasWaitedLongEnough = receivedAt - requestedAt >= NodeEvidence.minWaitToNameSilentNode
+            return hasWaitedLongEnough && hasMiss
         }
 
         var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
@@ -136,19 +138,21 @@ struct NodeEvidence: Sendable {
     /// When an answer last differed from the earlier ones.
     private(set) var changedAt: Double?
     /// When the most recent answered request was sent.
-    private var heardAt = -Double.infinity
+    private var lastContactAt = -Double.infinity
     /// The start of the current run of answers, in which no pause was longer than ``maxBreak``.
-    private var heardSince = -Double.infinity
+    private var inContactSince = -Double.infinity
 
     /// Adds one answer, or one failed heartbeat, to the evidence. `known` is the cluster as it was last judged.
     mutating func record(_ signal: NodeSignal, known: Cluster) {
         switch signal.answer {
         case .heartbeat(let answer): recordHeartbeat(answer, signal)
         case .members(let members):
+            // Before RabbitMQ 4.3, the request fails if a member's node is gone.
             let hasRequestFailed = members.isEmpty
             if hasRequestFailed { memberGoneAt = signal.from }
             // Ignore a report in which no member is up, because the queue may just be in the process of being deleted.
             guard members.values.contains(.up) else { break }
+            // Until a list of nodes has arrived, only the members reveal which nodes exist.
             if listedAt == nil { names.formUnion(members.keys) }
             addReport(members, signal, isList: false)
         case .list(let listed, let drained, let statistics):
@@ -158,9 +162,13 @@ struct NodeEvidence: Sendable {
                 recordList(listed, drained: drained, statistics, signal)
             }
         }
-        guard signal.isAnswered else { return }
-        if signal.from - heardAt > Self.maxBreak { heardSince = signal.from }
-        heardAt = max(heardAt, signal.from)
+        if signal.isAnswered { recordContact(at: signal.from) }
+    }
+
+    /// Records that the console could reach the broker at `time`. After a long break, this starts a new run of answers.
+    private mutating func recordContact(at time: Double) {
+        if time - lastContactAt > Self.maxBreak { inContactSince = time }
+        lastContactAt = max(lastContactAt, time)
     }
 
     /// Starts or extends the time in which a node has listed only itself.
@@ -217,22 +225,25 @@ struct NodeEvidence: Sendable {
     private mutating func recordHeartbeat(_ answer: Heartbeat, _ signal: NodeSignal) {
         guard !signal.node.isEmpty else { return }
         let old = heartbeatRuns[signal.node]
-        // Date a success from its reply, because a node that resumes after a freeze also answers a heartbeat that was
-        // sent while it was frozen.
+        let isSuccess = answer == .answers
+        // A run of successes starts with the reply, because a node that resumes after a freeze also answers a heartbeat
+        // that was sent while it was frozen.
+        let runStart = isSuccess ? signal.to : signal.from
+        let lastSuccessSentAt = isSuccess ? signal.from : old?.answeredAt
         var run = HeartbeatRun(
-            answer: answer, since: answer == .answers ? signal.to : signal.from,
-            answeredAt: answer == .answers ? signal.from : old?.answeredAt, askedAt: signal.from,
+            answer: answer, since: runStart, answeredAt: lastSuccessSentAt, askedAt: signal.from,
             replyTime: signal.to - signal.from)
         if let old, old.answer == answer {
             // Failures count only from a time at which the console's network is known to have worked.
-            let wasConnected = heardAt > old.since && heardSince <= signal.from
+            let hadContactDuringRun = lastContactAt > old.since && inContactSince <= signal.from
             // A slow success starts a new run, because the node may have been frozen in the meantime.
-            let continues = run.fails ? wasConnected : run.replyTime < Self.slowReplyTime
+            let continues = run.fails ? hadContactDuringRun : run.replyTime < Self.slowReplyTime
             if continues { run.since = old.since }
             run.isFailureConfirmed = run.fails && signal.from - run.since >= Self.minFailureTime
-        } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
+        } else {
             // The result is new. A successful first heartbeat is no change, unless the last report missed the node.
-            changedAt = signal.to
+            let isFirstAndSuccessful = old == nil && isSuccess
+            if !isFirstAndSuccessful || reports.last?.misses(signal.node) == true { changedAt = signal.to }
         }
         heartbeatRuns[signal.node] = run
     }
@@ -240,12 +251,13 @@ struct NodeEvidence: Sendable {
     /// Adds a list of nodes as a report. Unless a newer list has already arrived, it also replaces what is known about
     /// the cluster's membership, its drained nodes, its partitions and the traffic on its links.
     private mutating func recordList(
-        _ listed: [String: NodeSignal.Reach], drained: [String], _ statistics: NodeSignal.Statistics?,
+        _ listed: [String: NodeSignal.Reach], drained drainedNames: [String], _ statistics: NodeSignal.Statistics?,
         _ signal: NodeSignal
     ) {
         // The previous list had only one node, and this list has that node and others. So the previous list, for
         // example the first through a load balancer, may have come from a stray node.
         let hasGrownFromOneNode = names.count == 1 && listed.count > 1
+        // If that node itself now lists the others, it is no stray.
         let mayBeFromAnotherNode = signal.node.isEmpty || !names.contains(signal.node)
         if hasGrownFromOneNode, mayBeFromAnotherNode, let listedAt, let name = names.first, listed[name] != nil {
             listedAloneTimes[name] = listedAt...listedAt
@@ -256,7 +268,8 @@ struct NodeEvidence: Sendable {
         listedAt = signal.from
         if report.isOfMajority {
             // A node that was already drained keeps the time at which that was first reported.
-            self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
+            let drainTimes = drainedNames.map { name in (name, drained[name] ?? signal.to) }
+            drained = Dictionary(drainTimes, uniquingKeysWith: { _, last in last })
         }
         // Forget a stray node once it is no longer listed, or once the load balancer has stopped leading to it.
         listedAloneTimes = listedAloneTimes.filter { name, times in
@@ -271,6 +284,7 @@ struct NodeEvidence: Sendable {
     /// Marks each link as working if traffic flows in both directions, and as idle if it flows in neither.
     private mutating func recordTraffic(_ traffic: [String: [String: Bool]], _ signal: NodeSignal) {
         for (name, peers) in traffic {
+            // Both ends report a link, so visit it only from the end whose name sorts first.
             for (peer, flows) in peers where name < peer {
                 let pair = Pair(name, peer)
                 guard let flowsBack = traffic[peer]?[name] else { continue }
@@ -278,7 +292,8 @@ struct NodeEvidence: Sendable {
                 // stale.
                 let areFiguresFresh = peers.values.contains(true) && traffic[peer]?.values.contains(true) == true
                 if flows, flowsBack {
-                    let workedAt = max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge)
+                    let earliestSampleTime = signal.from - Self.trafficAge
+                    let workedAt = max(links[pair]?.workedAt ?? -.infinity, earliestSampleTime)
                     links[pair] = (workedAt: workedAt, idle: nil)
                 } else if !flows, !flowsBack, areFiguresFresh {
                     let idleSince = links[pair]?.idle?.lowerBound ?? signal.from
@@ -303,7 +318,8 @@ struct NodeEvidence: Sendable {
             guard let run = heartbeatRuns[name], !run.fails else { return false }
             return time - run.askedAt < Self.maxHeartbeatAge
         }
-        let opposingReports = reports.filter { reachedNodes.contains(where: $0.misses) }
+        // A report that misses one of the reached nodes may come from the other side of a partition.
+        let opposingReports = reports.filter { report in reachedNodes.contains { report.misses($0) } }
         let isOtherHalfAlive = missedNodes.contains { name in
             answersConsole(name) || opposingReports.contains { $0.finds(name) }
         }
@@ -315,17 +331,20 @@ struct NodeEvidence: Sendable {
     private mutating func addReport(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report
     {
         let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
-        // A node always reaches itself. So if an unknown observer reaches only one node, it must be that node.
-        let revealsObserver = signal.node.isEmpty && reachedNodes.count == 1 && reaches.count >= names.count
+        // A node always reaches itself. So if an unknown observer reaches only one node, it must be that node. This
+        // holds only if the answer covers all nodes, because otherwise the observer may not be in it.
+        let isObserverUnknown = signal.node.isEmpty
+        let coversAllNodes = reaches.count >= names.count
+        let revealsObserver = isObserverUnknown && reachedNodes.count == 1 && coversAllNodes
         let observer = revealsObserver ? reachedNodes.first : nil
         let report = Report(
             observer: observer ?? signal.node, isList: isList, requestedAt: signal.from, receivedAt: signal.to,
             reaches: reaches, standing: standing(of: reaches, isList: isList, at: signal.from))
         store(report)
         for (name, reach) in reaches {
-            // A report of queue members can prove that any of their nodes has its data, and a list only that its
-            // observer has. `-infinity` marks the node as one of which such a proof is expected.
+            // A node proves that it still has its data by running a queue member, or by being the observer of a list.
             let couldProveData = !isList || name == report.observer
+            // `-infinity` means that the node has had a chance to give that proof, but has not given it yet.
             if couldProveData, dataProvenAt[name] == nil { dataProvenAt[name] = -.infinity }
             if !isList { recordMemberState(reach, on: name, at: report.requestedAt) }
             if report.finds(name) { recordFinding(of: name, as: reach, in: report) }
@@ -336,12 +355,12 @@ struct NodeEvidence: Sendable {
     /// Inserts a report in the order of the requests, and drops its observer's oldest report if there are too many.
     /// Updates ``changedAt`` if the report differs from the earlier ones.
     private mutating func store(_ report: Report) {
-        let earlierIndices = reports.indices.filter {
+        let sameSourceIndices = reports.indices.filter {
             reports[$0].observer == report.observer && reports[$0].isList == report.isList
         }
-        if isChange(report, after: earlierIndices.map { reports[$0] }) { changedAt = report.receivedAt }
+        if isChange(report, after: sameSourceIndices.map { reports[$0] }) { changedAt = report.receivedAt }
         let maxKept = report.isViaBalancer ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
-        if earlierIndices.count >= maxKept { reports.remove(at: earlierIndices[0]) }
+        if sameSourceIndices.count >= maxKept { reports.remove(at: sameSourceIndices[0]) }
         let predecessorIndex = reports.lastIndex { $0.requestedAt <= report.requestedAt }
         reports.insert(report, at: predecessorIndex.map { $0 + 1 } ?? 0)
     }
@@ -384,7 +403,9 @@ struct NodeEvidence: Sendable {
         if provesData {
             dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.requestedAt)
             // A node is no longer a stray if it has proved that it has its data since it last listed only itself.
-            if report.requestedAt > (listedAloneTimes[name]?.upperBound ?? .infinity) { listedAloneTimes[name] = nil }
+            if let lastAloneAt = listedAloneTimes[name]?.upperBound, report.requestedAt > lastAloneAt {
+                listedAloneTimes[name] = nil
+            }
         }
         guard !report.isViaBalancer, name != report.observer else { return }
         let pair = Pair(name, report.observer)

@@ -50,23 +50,24 @@ extension ClusterLog.Queue {
     /// before the incident. Times are milliseconds.
     ///
     /// - Parameters:
-    ///   - floor: The end of the previous incident. Confirms before it do not count towards the usual pause, unless
-    ///     they are within ``Incident/leadTime`` of this incident.
+    ///   - previousEnd: The end of the previous incident. Confirms before it do not count towards the usual pause,
+    ///     unless they are within ``Incident/leadTime`` of this incident.
     ///   - isDemo: Whether only the last `demoPauses` pauses determine the usual pause.
-    package func outage(of incident: Incident, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool)
+    package func outage(of incident: Incident, now: Double, notBefore previousEnd: Double = -.infinity, isDemo: Bool)
         -> Outage
     {
+        // The incident began at some time from `earliest` to `at`.
         let begin = incident.earliest
+        let latestPauseStart = incident.at + Self.maxPauseDelay
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let lastConfirm = track.lastConfirm, lastConfirm < track.start {
             // The queue has been silent for so long that the bucket of its last confirm was dropped.
-            let isDueToIncident =
-                lastConfirm >= begin - Self.baselineSpan && lastConfirm < incident.at + Self.maxPauseDelay
+            let isDueToIncident = lastConfirm >= begin - Self.baselineSpan && lastConfirm < latestPauseStart
             return isDueToIncident ? .lasting(from: lastConfirm, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let previousIncidentEnd = min(floor, begin - Incident.leadTime)
-        let baselineStart = max(begin - Self.baselineSpan, previousIncidentEnd, track.start)
+        let leadTimeStart = begin - Incident.leadTime
+        let baselineStart = max(begin - Self.baselineSpan, min(previousEnd, leadTimeStart), track.start)
         let confirms = track.confirmTimes(from: baselineStart)
         guard let firstConfirm = confirms.first, firstConfirm < begin else { return .idle }
         let (pausesBefore, longestPause, longestUnrecordedPause) = Self.pauses(
@@ -75,10 +76,11 @@ extension ClusterLog.Queue {
         // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
         // If the recorded confirms stop at the incident, the pause lasts until `recoveredAt`, or else until now.
-        if let lastConfirm = confirms.last, lastConfirm < incident.at + Self.maxPauseDelay {
+        if let lastConfirm = confirms.last, lastConfirm < latestPauseStart {
             if let recoveredAt, recoveredAt - lastConfirm > threshold {
                 return .ended(from: lastConfirm, to: recoveredAt)
             }
+            // Allow one more bucket, because the bucket that contains `now` may still get a confirm.
             if recoveredAt == nil, now - lastConfirm > threshold + ConfirmTrack.width {
                 return .lasting(from: lastConfirm, to: now)
             }
@@ -93,8 +95,8 @@ extension ClusterLog.Queue {
     /// Classifies the pauses between consecutive confirm times.
     ///
     /// - Returns: `before` has the lengths of the pauses before the incident. `longest` is the longest fully recorded
-    ///   pause that the incident may have caused. `longestUnrecorded` is the length of such a pause that overlaps a gap
-    ///   in the recording.
+    ///   pause that the incident may have caused. `longestUnrecorded` is the length of a pause that the incident may
+    ///   have caused too, but that overlaps a gap in the recording.
     private static func pauses(between confirms: [Double], in track: ConfirmTrack, around incident: Incident) -> (
         before: [Double], longest: (from: Double, to: Double)?, longestUnrecorded: Double
     ) {
@@ -130,8 +132,8 @@ extension ConfirmTrack {
 
     /// Whether the recording has a gap between two times.
     fileprivate func hasHole(from: Double, to: Double) -> Bool {
-        let startIndex = max(0, Int(((from - start) / Self.width).rounded().clamped))
-        let endIndex = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
+        let startIndex = max(0, bucketIndex(nearest: from))
+        let endIndex = min(buckets.count, bucketIndex(nearest: to))
         return startIndex < endIndex && buckets[startIndex..<endIndex].contains(nil)
     }
 }

@@ -68,6 +68,7 @@ package struct ShortNames: Hashable, Sendable {
         }
         let shortNames = wordsByName.map { nameWords in
             let middle = nameWords[start..<nameWords.count - suffixLength].joined()
+            // A word includes the separator after it, which must go if the following words were removed.
             let endsWithSeparator = suffixLength > 0
             return endsWithSeparator ? String(middle.dropLast()) : middle
         }

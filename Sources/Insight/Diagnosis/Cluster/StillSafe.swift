@@ -78,14 +78,14 @@ package struct StillSafe: Sendable {
     private mutating func add(
         _ name: String, _ type: QueueType, members: [String], online: [String], isInMinority: Bool
     ) {
-        guard let home = members.first else { return }
+        guard let homeNode = members.first else { return }
         if isInMinority { inMinority.append(name) }
         if type == .stream, members.count > 1 { streams.append(name) }
         let requiredMembers = type.needsMajority ? members.count / 2 + 1 : 1
         if online.count < requiredMembers {
             stopped.append(name)
         } else if type == .classic, members.count == 1 {
-            unreplicated.append((name, home))
+            unreplicated.append((name, homeNode))
         } else if online.count == requiredMembers {
             atRisk.append(name)
         }
@@ -140,7 +140,8 @@ package struct StillSafe: Sendable {
         guard hasMajority else {
             // A quorum queue still works if enough of its members are on the remaining nodes. If there is such a queue,
             // name the stopped ones instead of saying that all quorum queues have stopped.
-            let subject = inMinority.isEmpty || atRisk.isEmpty ? "quorum queues" : inMinority.listed
+            let hasWorkingQueue = !atRisk.isEmpty
+            let subject = hasWorkingQueue && !inMinority.isEmpty ? inMinority.listed : "quorum queues"
             return
                 "\(up) of \(total) is not a majority: \(subject) and declarations are stopped; confirmed messages are kept."
         }
@@ -156,7 +157,8 @@ package struct StillSafe: Sendable {
 
     /// What one more failure would do.
     private func outlook(isFull: Bool) -> String {
-        let losesMajority = cluster.hasAllNodes && (up - 1) * 2 <= total
+        let upAfterFailure = up - 1
+        let losesMajority = cluster.hasAllNodes && upAfterFailure <= total / 2
         if losesMajority || !atRisk.isEmpty {
             let subject = atRisk.isEmpty ? "the cluster" : atRisk.listed
             return "If one more node fails, \(subject) \(atRisk.count > 1 ? "stop" : "stops")."
@@ -164,7 +166,8 @@ package struct StillSafe: Sendable {
         guard doubt == nil else { return "If a node fails, replicated queues may stop." }
         // The replicas of streams are not known to have caught up, so the promise must leave streams out.
         let kind = streams.isEmpty ? "replicated" : "quorum"
-        let promise = "If one node fails, no \(kind) queue \(hasAllQueues ? "" : "that was read ")stops."
+        let subject = hasAllQueues ? "\(kind) queue" : "\(kind) queue that was read"
+        let promise = "If one node fails, no \(subject) stops."
         return [promise, streamWarning, isFull ? unreplicatedWarning : nil].compactMap { $0 }.joined(separator: " ")
     }
 

@@ -24,7 +24,8 @@ enum DeadLetterFate: Hashable, Sendable {
     func objects(in vhost: String) -> [BrokerObject] {
         switch self {
         case .kept(let queues): queues.map { BrokerObject(.queue, $0, in: vhost) }
-        case .noExchange, .displaced, .noRoute("", _): []
+        // The default exchange, whose name is empty, is not linked.
+        case .noExchange, .displaced, .noRoute(exchange: "", key: _): []
         case .missingExchange(let exchange), .noRoute(let exchange, _): [BrokerObject(.exchange, exchange, in: vhost)]
         }
     }

@@ -99,7 +99,7 @@ final class Facts {
 
     /// Whether the rule for a kind of problem can run yet: none of the lists that it needs still awaits its first
     /// reading. A rule about queues also waits for lists such as the bindings and consumers, because without them a
-    /// dead-letter queue would look abandoned.
+    /// dead-letter queue would look abandoned. Rules that find causes never run while ``findsCauses`` is off.
     func canApply(_ kind: Problem.Kind) -> Bool {
         guard findsCauses || kind.rule.layer != .cause else { return false }
         // These problems are states that the broker reports, so they need no other list.
@@ -125,9 +125,12 @@ final class Facts {
 
     /// Whether a queue belongs in ``queues``. A queue whose settings have not been read yet does not.
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
-        guard record.type != .stream, !id.name.hasPrefix("warren."), record.rules != nil else { return false }
+        let isWarrensOwn = id.name.hasPrefix("warren.")
+        let areSettingsKnown = record.rules != nil
+        guard record.type != .stream, !isWarrensOwn, areSettingsKnown else { return false }
         // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
         if (record.consumerCount ?? 0) == 0, awaitsRouting { return false }
+        // The history adds a row only when the figures change.
         let hasChanged = record.history.rows.count > 1
         let hasMessages = (record.history.last?.total ?? 0) > 0
         return hasChanged || hasMessages
@@ -254,16 +257,23 @@ final class Facts {
     func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
     {
         // Just after the start, the history is shorter than the shortest period, so the whole history is tried first.
-        let shortWindows = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
+        // A history that is shorter than the broker's lag is too short even for that.
+        let triesWholeHistory = counter.span >= lag && counter.span < periods.recent
+        let shortWindows = triesWholeHistory ? [counter.span] : []
         for window in shortWindows + periods.all {
             guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
             // A long window can include a rise that has ended, and jitter can make that rise seem to continue. So the
-            // second half of the window must show the rise too.
-            let half = window / 2
+            // second half of the window must show the rise too. That test is more lenient: half of the slack is enough.
             let isLongWindow = window >= periods.trend
-            if isLongWindow, counter.change(over: half) <= slack(half) / 2 { continue }
+            if isLongWindow {
+                let secondHalf = window / 2
+                let recentRise = counter.change(over: secondHalf)
+                let lenientSlack = slack(secondHalf) / 2
+                guard recentRise > lenientSlack else { continue }
+            }
             let rate = counter.rate(over: window)
-            let longestNormalPause = max(periods.recent, Self.eventsUntilStopped / rate)
+            let timeForSeveralEvents: Seconds = Self.eventsUntilStopped / rate
+            let longestNormalPause = max(periods.recent, timeForSeveralEvents)
             let hasStopped = counter.change(over: longestNormalPause) <= 0
             return hasStopped ? nil : (rate, window)
         }

@@ -53,12 +53,13 @@ extension QueueFacts {
         let channelUnacked = consumer.channel?.last?.unacked
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-        let channelStall = isOnlyConsumerOfChannel ? (consumer.channel?.stalledFor ?? 0) : 0
+        let attributableChannelStall = isOnlyConsumerOfChannel ? (consumer.channel?.stalledFor ?? 0) : 0
         // A consumer whose channel holds no messages has no part in the queue's stall.
         let stallByQueue = channelUnacked == 0 ? 0 : queueStall
-        // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages.
+        // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages. Allow
+        // for the lag, because the broker may have sampled the channel and the queue at different times.
         let queueHeldFor = history.duration { $0.unacked > 0 }
-        let stallByChannel = min(channelStall, queueHeldFor + facts.lag)
+        let stallByChannel = min(attributableChannelStall, queueHeldFor + facts.lag)
         let seconds = max(stallByQueue, stallByChannel)
         // The consumer cannot hold more than its channel, its queue or its prefetch allows.
         let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
@@ -89,6 +90,7 @@ extension QueueFacts {
             else { return nil }
             // Count in units of the smallest message, so that most two-byte ping responses do not look like progress.
             let progress = sentBytes.map { $0 / Self.minMQTTMessageSize }
+            // The queue's count of unacknowledged messages stands in for the client's own.
             return (client, latest.unacked, quietTime(of: progress, or: queueUnchangedFor))
         }
     }

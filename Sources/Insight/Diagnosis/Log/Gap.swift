@@ -121,6 +121,7 @@ package enum Gap: Hashable, Sendable, Codable {
             let objectsInVhost = objects.filter { $0.belongs(to: vhost) }
             return objectsInVhost.isEmpty ? nil : .undecided(objectsInVhost)
         case .closedVhosts(let names): return names.contains { $0.exact == vhost.exact } ? .closedVhosts([vhost]) : nil
+        // This gap's text names no virtual host, so its list need not be narrowed.
         case .directReplies(let names): return names.contains { $0.exact == vhost.exact } ? self : nil
         case .shovelTargetsUnknown(let ids):
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
@@ -153,7 +154,8 @@ package enum Gap: Hashable, Sendable, Codable {
         }
         let unknownNodes = observed.nodes.filter { $0.state == .unknown }.map(\.name)
         if !unknownNodes.isEmpty { gaps.append(.nodesUnknown(unknownNodes)) }
-        if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
+        let isWaitingForUnknownNode = observed.nodes.contains { $0.isWaiting == true }
+        if isWaitingForUnknownNode { gaps.append(.linksUnknown) }
         if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
         if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
             gaps.append(.detailsFailed(reason: failure.reason))
@@ -183,6 +185,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
         let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
         if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
+        // An object that is already part of a warning or a critical problem is not reported as undecided too.
         let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubledObjects)
         if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
         let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
@@ -197,10 +200,13 @@ package enum Gap: Hashable, Sendable, Codable {
         let observed = facts.observed
         var gaps: [Gap] = []
         let droppingQueues = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
-        if facts.stableFor < facts.periods.recent, !droppingQueues.isEmpty {
+        let hasNodeJustLeftOrJoined = facts.stableFor < facts.periods.recent
+        if hasNodeJustLeftOrJoined, !droppingQueues.isEmpty {
             gaps.append(.countersUnsettled(Queues(droppingQueues.map(\.id))))
         }
-        let uncountedQueues = droppingQueues.filter { $0.record.consumers?.allSatisfy(\.isCounted) == false }
+        let uncountedQueues = droppingQueues.filter { queue in
+            (queue.record.consumers ?? []).contains { !$0.isCounted }
+        }
         if !uncountedQueues.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncountedQueues.map(\.id)))) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }

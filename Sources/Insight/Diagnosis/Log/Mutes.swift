@@ -12,7 +12,7 @@ package struct Mutes: Hashable, Sendable, Codable {
     }
 
     /// A problem has become worse if its size has grown by this factor.
-    private static let worsening = 3.0
+    private static let worseningFactor = 3.0
     /// The minimum size assumed for a muted problem. Without it, a problem of size 0 would immediately count as worse.
     private static let minSize = 0.1
 
@@ -43,7 +43,8 @@ package struct Mutes: Hashable, Sendable, Codable {
     package func mute(of problem: Problem, at now: Seconds) -> Mute? {
         all.first { mute in
             guard mute.key == problem.key, (mute.until ?? .infinity) > now else { return false }
-            let sizeLimit = max(mute.size, Self.minSize) * Self.worsening
+            let sizeWhenMuted = max(mute.size, Self.minSize)
+            let sizeLimit = sizeWhenMuted * Self.worseningFactor
             return problem.severity <= mute.severity && problem.cause.size < sizeLimit
         }
     }

@@ -43,7 +43,7 @@ package struct ProblemLog: Sendable, Codable {
     /// links effects to their causes, and notes what was not checked.
     mutating func update(with detections: [Detection], _ facts: Facts) {
         let hadProblems = !open.isEmpty
-        var previousProblems = Dictionary(open.map { ($0.key, $0) }) { $1 }
+        var previousProblems = Dictionary(open.map { ($0.key, $0) }, uniquingKeysWith: { _, last in last })
         open = detections.uniqued(on: \.key).map { detection in
             Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
         }
@@ -77,8 +77,9 @@ package struct ProblemLog: Sendable, Codable {
                 continue
             }
             problem.freshness = .current
-            // A reported state lasts until it is seen to be over. Any other problem ended when it was last seen.
+            // A problem of the cluster lasts until it is seen to be over. Any other ended when it was last seen.
             problem.end = problem.kind.isOfCluster ? now : problem.seenAt
+            // Screening may omit the queues of a node that does not answer, so a missing queue then proves nothing.
             problem.hasLostQueue =
                 problem.kind == .queueDown && !facts.observed.isScreened
                 && facts.observed.queues[problem.subject.id] == nil
@@ -95,11 +96,12 @@ package struct ProblemLog: Sendable, Codable {
     private mutating func updateCoverage(_ facts: Facts) -> Bool {
         let previousState = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
         notChecked = Gap.all(facts)
-        let nonWorkQueues = facts.queues.filter { $0.latest.total > 0 && $0.role != .work }
-        roles = Dictionary(uniqueKeysWithValues: nonWorkQueues.map { ($0.id, $0.role) })
+        let nonWorkQueuesWithMessages = facts.queues.filter { $0.latest.total > 0 && $0.role != .work }
+        roles = Dictionary(uniqueKeysWithValues: nonWorkQueuesWithMessages.map { ($0.id, $0.role) })
         uncounted = UncountedTraffic.all(facts)
         uncountedProtocols = UncountedTraffic.protocols(facts)
-        hasLooked = hasLooked || !notChecked.contains { $0.awaitsFirstResponses }
+        let isFirstCheckComplete = !notChecked.contains { $0.awaitsFirstResponses }
+        if isFirstCheckComplete { hasLooked = true }
         return previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
     }
 
@@ -113,9 +115,10 @@ package struct ProblemLog: Sendable, Codable {
         {
             return false
         }
-        // A problem of the cluster ends at once, unless the broker is unreachable. Its rule then fails to find it only
-        // because there are no readings.
-        if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
+        if problem.kind == .brokerUnreachable { return true }
+        // Any other problem of the cluster also ends at once, provided that the broker answers. Otherwise its rule
+        // fails to find it only because there are no readings.
+        if problem.kind.isOfCluster { return observed.contactFailure == nil }
         let isQueueDeleted = problem.subject.type == .queue && observed.queues[problem.subject.id] == nil
         if isQueueDeleted { return true }
         // A mere note needs no clearing time, because it raises no alarm if it returns.
@@ -155,7 +158,8 @@ extension Problem {
     /// Whether the readings that show this problem are out of date, because the broker is unreachable or a list that
     /// its rule needs has not arrived.
     fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
-        // The broker and its nodes are asked directly, so their states depend on no list.
+        // The broker and its nodes are asked directly, so their states depend on no list. Alarms are the exception,
+        // because they normally come with the list of nodes.
         if kind.isOfCluster, kind != .alarm { return false }
         if observed.contactFailure != nil { return true }
         // If listing the nodes fails, the alarms can still be read separately. So only an overdue list counts.

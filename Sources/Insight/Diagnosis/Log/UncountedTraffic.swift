@@ -38,9 +38,10 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// messages of AMQP 1.0, MQTT and stream clients and of local shovels.
     static func all(_ facts: Facts) -> [QueueID: UncountedTraffic] {
         var traffic: [QueueID: UncountedTraffic] = [:]
-        // No counter includes the dead letters that arrive in a queue.
-        for id in facts.deadLetterSources.keys where (facts.observed.queues[id]?.latest?.total ?? 0) > 0 {
-            traffic[id] = UncountedTraffic(incoming: .unknown)
+        // No counter includes the dead letters that arrive in a queue. An empty queue is assumed to get none.
+        for id in facts.deadLetterSources.keys {
+            let hasMessages = (facts.observed.queues[id]?.latest?.total ?? 0) > 0
+            if hasMessages { traffic[id] = UncountedTraffic(incoming: .unknown) }
         }
         guard facts.observed.broker?.isRabbitMQ == true else { return traffic }
         for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + localShovelInflows(facts) {
@@ -76,10 +77,13 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         // queue is routed as if it were published to the default exchange.
         let parts = (latest.address ?? "").split(separator: "/").compactMap { String($0).removingPercentEncoding }
         guard parts.count > 1 else { return nil }
+        let isQueueAddress = parts[0] == "queues"
+        let name = parts[1]
+        let key = parts.dropFirst(2).first
         let (queues, isExact) =
-            parts[0] == "queues"
-            ? routedQueues(from: "", key: parts[1], in: vhost, facts)
-            : routedQueues(from: parts[1], key: parts.dropFirst(2).first, in: vhost, facts)
+            isQueueAddress
+            ? routedQueues(from: "", key: name, in: vhost, facts)
+            : routedQueues(from: name, key: key, in: vhost, facts)
         return (queues, isExact ? rate(of: link, facts) : .unknown)
     }
 

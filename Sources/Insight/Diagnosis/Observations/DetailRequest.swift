@@ -19,7 +19,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// A queue that is worth reading by itself.
     struct Suspect {
-        /// The order in which queues are read.
+        /// The order in which queues are read, so the lowest rank is the most suspicious.
         enum Rank: Comparable {
             /// Consumers hold messages, and may be stuck.
             case holding
@@ -77,7 +77,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// nodes, then the other queues.
     static func all(_ facts: Facts) -> [DetailRequest] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
-        let prioritySuspects = suspects.prefix { $0.rank < .doubtful }
+        let prioritySuspects = suspects.prefix { $0.rank == .holding || $0.rank == .troubled }
         let otherSuspects = suspects.dropFirst(prioritySuspects.count)
         let dueQuestions = facts.clientQuestions.filter { $0.dueAt <= facts.now }.sorted { $0.dueAt < $1.dueAt }
         let clientQuestions =
@@ -89,16 +89,18 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The requests about channels, vhosts, nodes, connections and users. They are sent only to RabbitMQ.
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        let pasts = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
-        return pasts + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts) + userQuestions(facts)
+        let oneOffQuestions = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
+        return oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts)
+            + userQuestions(facts)
     }
 
     /// The queues that should be read individually, in no particular order.
     static func suspects(_ facts: Facts) -> [Suspect] {
         let observed = facts.observed
-        // If there are so many queues that only their counts are listed ("screened"), a queue is read to get its
-        // statistics, and ranking it requires its settings. Otherwise it is read only for the broker's stored samples.
+        // Queues are "screened" if there are so many that only their counts are listed. A screened queue is ranked with
+        // the help of its settings, and is read for its statistics.
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
+        // A queue that is listed with its statistics is read only for the broker's stored samples.
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
         guard canRankQueues else { return exclusiveQueueToIdentify(facts) }
@@ -119,9 +121,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
                 let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
             else { return nil }
             let workID = QueueID(vhost: id.vhost, name: name)
-            guard let workQueue = facts.observed.queues[workID], workQueue.askedAt == nil,
-                workQueue.history.span < facts.periods.trend
-            else { return nil }
+            guard let workQueue = facts.observed.queues[workID] else { return nil }
+            let isUnread = workQueue.askedAt == nil
+            let isHistoryTooShort = workQueue.history.span < facts.periods.trend
+            guard isUnread, isHistoryTooShort else { return nil }
             return Suspect(id: workID, rank: .troubled, isUnread: true)
         }
     }
@@ -138,6 +141,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let existedAtStartup = record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
         guard existedAtStartup || hasLostHistory else { return nil }
+        // Here the ranks only express urgency: a `.troubled` queue may be healthy, and a `.changed` one unchanged.
         if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
         let hasSuspiciousCounters = latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0
         if hasSuspiciousCounters { return .changed }
@@ -148,14 +152,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// Ranks a queue of which only the counts are listed; nil if it need not be read. The queue is read when its counts
     /// look wrong, and again when they change.
     private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
-        guard let screening = record.screening, let latest = record.latest, !facts.leakedQueues.contains(.queue(id))
-        else {
-            return nil
-        }
-        let entry = screening.entry
+        guard let screening = record.screening, let latest = record.latest else { return nil }
+        // Reading a leaked queue would reveal nothing new about the leak.
+        guard !facts.leakedQueues.contains(.queue(id)) else { return nil }
+        let counts = screening.entry
         let isTroubled = facts.troubledObjects.contains(.queue(id)) || record.isListedAsDown
         // Deliveries that were neither acknowledged nor are still held must have been rejected or requeued.
-        let unaccountedDeliveries = entry.delivered.asCount - entry.settled.asCount - latest.unacked
+        let unaccountedDeliveries = counts.delivered.asCount - counts.settled.asCount - latest.unacked
         let sinceSettled = facts.now - (screening.settledAt ?? -.infinity)
         // The consumers were acknowledging messages until recently, and have stopped.
         let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
@@ -212,7 +215,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
         return Set(channelsInDoubt).filter { name in
             guard let channel = facts.observed.channels[name] else { return false }
-            return !channel.hasPast && channel.history.span < facts.periods.long
+            let isWatchedLongEnough = channel.history.span >= facts.periods.long
+            return !channel.hasPast && !isWatchedLongEnough
         }.sorted().map(DetailRequest.channelPast)
     }
 
@@ -221,13 +225,16 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     private static func stalledChannels(_ facts: Facts) -> [String] {
         facts.observed.channels.compactMap { name, channel in
             let history = channel.history
-            guard !channel.hasPast, history.span < facts.periods.long else { return nil }
+            let isWatchedLongEnough = history.span >= facts.periods.long
+            guard !channel.hasPast, !isWatchedLongEnough else { return nil }
+            // A stall must cover the whole history, and most of a statistics interval. The lag is two such intervals.
+            let minStallTime = max(history.span, facts.lag / 3)
             // After a single reading there is no history yet, so the ack rate that the broker reports must decide.
             let looksStalled =
                 if history.span == 0 {
                     (history.last?.unacked ?? 0) > 0 && (channel.info.messageStats?.ack?.rate ?? 0) == 0
                 } else {
-                    history.stalledFor >= max(history.span, facts.lag / 3)
+                    history.stalledFor >= minStallTime
                 }
             return looksStalled ? name : nil
         }
@@ -243,8 +250,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// Requests for the broker's stored samples of the vhosts that have had unroutable messages, once for each vhost.
     private static func vhostRequests(_ facts: Facts) -> [DetailRequest] {
-        let vhostsWithLosses = facts.observed.vhosts.values.filter {
-            !$0.hasPast && ($0.history.last?.unroutable ?? 0) > 0
+        let vhostsWithLosses = facts.observed.vhosts.values.filter { vhost in
+            let wasRequested = vhost.hasPast
+            return !wasRequested && (vhost.history.last?.unroutable ?? 0) > 0
         }
         return vhostsWithLosses.map(\.info.name).sorted().map(DetailRequest.vhostPast)
     }
@@ -253,7 +261,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// requested repeatedly while the node is short of memory or disk space.
     private static func nodeQuestions(_ facts: Facts) -> [ClientQuestion] {
         facts.observed.resources.sorted { $0.key < $1.key }.compactMap { name, node in
-            guard node.latest.memory != nil else { return nil }
+            let reportsMemoryUse = node.latest.memory != nil
+            guard reportsMemoryUse else { return nil }
             guard node.hasPast else { return ClientQuestion(request: .nodePast(name)) }
             let subject = BrokerObject(.node, name)
             guard facts.isOpen(.diskLow, subject) || facts.isOpen(.memoryLow, subject) else { return nil }
@@ -269,8 +278,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     private static func userQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         let brokerReportsOpenings = (observed.overview?.connectionsCreated?.rate ?? 0) > 0
-        let recentOpenings = observed.connectionsCreated.change(over: facts.periods.recent)
-        guard brokerReportsOpenings || recentOpenings > 1 else { return [] }
+        let hasRepeatedOpenings = observed.connectionsCreated.change(over: facts.periods.recent) > 1
+        guard brokerReportsOpenings || hasRepeatedOpenings else { return [] }
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
         return users.sorted().map { user in
             let request = DetailRequest.userConnections(user.wrappedValue)
@@ -279,6 +288,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             let isActive = turnover.hasNewcomer || sinceShortLivedConnection < facts.patience
             let hasChurnProblem = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
             let requiredLooks = isActive ? decisiveLooks : minLooks
+            // A user who already has the problem has been judged, however few readings there are.
             let isUndecided = !hasChurnProblem && turnover.looks.count < requiredLooks
             let pause = isActive || isUndecided ? lookSpacing : facts.periods.recent
             return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)

@@ -45,7 +45,8 @@ struct NodeRecord: Sendable {
         if let uptime = resources.uptime {
             let hasUptimeFallen = uptime < (latest.uptime ?? 0)
             let hasJustStarted = Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
-            // After a restart, the node's earlier history no longer applies.
+            // After a restart, the node's earlier history no longer applies. If the restart was `maxGap` or more
+            // ago, the timelines drop their earlier values by themselves.
             if hasUptimeFallen, hasJustStarted { self = NodeRecord(resources) }
         }
         latest = resources
@@ -68,12 +69,17 @@ extension Timeline<Int> {
     fileprivate mutating func prepend(levels: [Int], at now: Seconds) {
         let localRows = rows
         let step = Seconds(KeptCounters.step)
+        // There is a sample at both ends of the span.
+        let maxSampleCount = KeptCounters.span / KeptCounters.step + 1
         // The broker reports 0 for the time before the node started, so stop at the first 0.
-        let levelsSinceStart = levels.prefix(KeptCounters.span / KeptCounters.step + 1).prefix { $0 > 0 }
+        let levelsSinceStart = levels.prefix(maxSampleCount).prefix { $0 > 0 }
+        let firstLocalTime = localRows.first?.time ?? now
         self = Timeline()
         for (index, level) in levelsSinceStart.enumerated().reversed() {
+            // The newest sample is taken to be one step old.
             let time = now - step * Seconds(index + 1)
-            if time < (localRows.first?.time ?? now) { append(Optional(level).asCount, at: time) }
+            let clampedLevel = Optional(level).asCount
+            if time < firstLocalTime { append(clampedLevel, at: time) }
         }
         for row in localRows {
             append(row.value, at: row.time)

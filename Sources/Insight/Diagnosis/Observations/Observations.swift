@@ -27,6 +27,8 @@ struct Observations: Sendable {
 
     /// The figures in a list can be this old, so a response about a single object is preferred to them for this long.
     private static let maxListAge: Seconds = 5
+    /// How long some records are kept for an object that is missing from the lists, because it may come back.
+    private static var gracePeriod: Seconds { Timeline<Int>.maxGap }
 
     private(set) var broker: BrokerTraits?
     private(set) var contactFailure: String?
@@ -114,11 +116,11 @@ struct Observations: Sendable {
             policies = list
         case .consumers(let list):
             queues.record(list, at: now)
-            noteConnections()
+            noteConsumersConnections()
         case .channels(let list): record(list, at: now)
         case .connections(let list):
             record(list, at: now)
-            noteConnections()
+            noteConsumersConnections()
         case .limits(let vhosts, let users): limits = (vhosts, users)
         case .shovels(let list): record(shovels: list, at: now)
         case .federationLinks(let list): record(federationLinks: list, at: now)
@@ -127,11 +129,12 @@ struct Observations: Sendable {
         case .queue(let queue, let past): queues.record(queue.id, alone: queue, past: past, at: now)
         case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
         case .vhostPast(let name, let past):
+            // A vhost's history holds only counters, so the message counts in the broker's samples are cleared.
             vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
             vhosts[name.exact]?.hasPast = true
         case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
         case .channelCount(let name, let count):
-            connections[name]?.channels.append(Optional(count).asCount, at: now)
+            connections[name]?.channels.append(Self.clamped(count), at: now)
             connections[name]?.countedAt = now
         case .links(let name, let links): record(links, ofConnection: name, at: now)
         case .unanswered(let request): record(unanswered: request, at: now)
@@ -144,7 +147,7 @@ struct Observations: Sendable {
         if wereStatisticsJustEnabled { queues.forgetHistories() }
         self.overview = overview
         if let created = overview.connectionsCreated {
-            connectionsCreated.append(Optional(created.value).asCount, at: now)
+            connectionsCreated.append(Self.clamped(created.value), at: now)
         }
     }
 
@@ -176,7 +179,7 @@ struct Observations: Sendable {
     private mutating func record(refusedLogins list: [RefusedLogins], at now: Seconds) {
         Self.replace(
             &refusedLogins, by: list, key: { [$0.node, $0.protocol] }, new: { ($0, Timeline()) },
-            update: { entry, info in entry.count.append(Optional(info.count).asCount, at: now) })
+            update: { entry, info in entry.count.append(Self.clamped(info.count), at: now) })
     }
 
     private mutating func record(shovels list: [ShovelInfo], at now: Seconds) {
@@ -214,6 +217,7 @@ struct Observations: Sendable {
     }
 
     private mutating func record(streamPublishers list: [StreamPublisher], at now: Seconds) {
+        // The broker deduplicates messages only for publishers that have a name, so the others are of no interest.
         let namedPublishers = list.filter { $0.reference?.isEmpty == false }
         Self.replace(
             &streamPublishers, by: namedPublishers,
@@ -240,6 +244,9 @@ struct Observations: Sendable {
     var capabilities: EndpointCapabilities {
         broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
     }
+
+    /// A count from the broker, limited so that it is not negative and sums cannot overflow.
+    private static func clamped(_ count: Int?) -> Int { count.asCount }
 
     /// Updates a table to hold exactly the objects in a list. Objects that were already there keep their history. If
     /// several items have the same key, only the first counts.
@@ -273,7 +280,8 @@ struct Observations: Sendable {
         Self.replace(&resources, by: list, key: \.name, new: NodeRecord.init) { $0.record($1, at: now) }
         // A node may have rejoined before the first reading, but within the time that the broker's samples cover. So
         // treat the most recent start of a node as the last change.
-        guard nodesChangedAt == nil, list.count > 1, let uptime = list.compactMap(\.uptime).min() else { return }
+        let isCluster = list.count > 1
+        guard nodesChangedAt == nil, isCluster, let uptime = list.compactMap(\.uptime).min() else { return }
         nodesChangedAt = now - Seconds(milliseconds: uptime)
     }
 
@@ -281,7 +289,7 @@ struct Observations: Sendable {
     private mutating func record(_ list: [BindingInfo], at now: Seconds) {
         // Forget the queues that no longer exist, but not at once: a queue that is being declared again may be missing
         // from the lists for a while.
-        lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Timeline<Int>.maxGap }
+        lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Self.gracePeriod }
         guard list != bindings else { return }
         let boundQueues = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
         lostBindings = lostBindings.filter { !boundQueues.contains($0.key) }
@@ -294,7 +302,7 @@ struct Observations: Sendable {
 
     /// Stores details of a consumer's connection in each queue's record. A connection that misses its heartbeats is
     /// closed before the problem can be diagnosed, so the details must outlast it.
-    private mutating func noteConnections() {
+    private mutating func noteConsumersConnections() {
         let connections = connections
         queues.noteConnections { $0.channelDetails?.connectionName.flatMap { connections[$0]?.info } }
     }
@@ -310,6 +318,7 @@ struct Observations: Sendable {
         Self.replace(&exchanges, by: list, key: \.id, new: { Tracked(info: $0) }) { exchange, info in
             var sample = StatsSample(nil)
             sample.published = (info.publishIn?.value).asCount
+            // For an exchange, `accepted` counts the messages that it has routed.
             sample.accepted = (info.publishOut?.value).asCount
             exchange.info = info
             exchange.history.record(sample, at: now)
@@ -326,8 +335,8 @@ struct Observations: Sendable {
             var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
-                // Count only the traffic since the previous reading. At the first reading there is none, and for a
-                // channel that has opened since then it is all of its traffic.
+                // Count only the traffic since the previous reading. The first reading counts nothing. A channel that
+                // is new in a later reading counts with all its traffic.
                 let previousSample = channel.history.last ?? (isFirstReading ? sample : StatsSample(nil))
                 let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
@@ -365,6 +374,7 @@ struct Observations: Sendable {
         Self.replace(&unconfirmed, by: waitingChannels, key: \.name, new: { _ in Timeline() }) { waits, _ in
             waits.append(true, at: now)
         }
+        // A channel keeps its history for one more reading after it has left flow control, in case it enters it again.
         let slowedChannels = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
         Self.replace(&inFlow, by: slowedChannels, key: \.name, new: { _ in Timeline() }) { history, channel in
             history.append(channel.state == "flow", at: now)
@@ -395,6 +405,7 @@ struct Observations: Sendable {
             // A recent response for this connection alone may be more up to date than the list.
             let hasNewerCount = now - (connection.countedAt ?? -.infinity) < Self.maxListAge
             if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
+            // The broker does not count the deliveries to an MQTT client, so the bytes sent stand in for them.
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }
         recordDevices(in: list, at: now)
@@ -405,7 +416,10 @@ struct Observations: Sendable {
     private mutating func recordDevices(in list: [ConnectionInfo], at now: Seconds) {
         // Keep unlisted MQTT clients for a while, because a new connection is missing from the list for its first few
         // seconds.
-        devices = devices.filter { now - $0.value.connectedAt.end < Timeline<Int>.maxGap }
+        devices = devices.filter { device in
+            let lastListedAt = device.value.connectedAt.end
+            return now - lastListedAt < Self.gracePeriod
+        }
         for info in list where info.isMQTT {
             guard let name = info.client.given, let connectedAt = info.connectedAt else { continue }
             let id = ObjectID(vhost: info.vhost ?? "", name: name)
@@ -416,7 +430,7 @@ struct Observations: Sendable {
     /// Updates what is known of each user's short-lived connections.
     private mutating func recordTurnover(in list: [ConnectionInfo], at now: Seconds) {
         let byUser = Dictionary(grouping: list, by: \.user?.exact)
-        turnover = turnover.filter { now - $0.value.lookedAt < Timeline<Int>.maxGap || byUser[$0.key] != nil }
+        turnover = turnover.filter { now - $0.value.lookedAt < Self.gracePeriod || byUser[$0.key] != nil }
         for case (let user?, let userConnections) in byUser {
             // RabbitMQ's list misses short-lived connections, so each user's connections are requested separately. Here
             // the list only supplies client names.

@@ -102,7 +102,9 @@ struct QueueRecord: Sendable {
         if let sample = StatsSample(queue) { history.record(sample, at: now) }
         if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
             let lowestFirst = countsByPriority.sorted { (Int($0.key) ?? 0) < (Int($1.key) ?? 0) }
-            let lowerPriorityCount = lowestFirst.dropLast().reduce(0) { $0 + Optional($1.value).asCount }
+            let belowHighestPriority = lowestFirst.dropLast()
+            // `asCount`, which exists only for optionals, clamps each count so that the sum cannot overflow.
+            let lowerPriorityCount = belowHighestPriority.reduce(0) { $0 + Optional($1.value).asCount }
             lowerPriorityCounts.append(lowerPriorityCount, at: now)
         }
         // If the history has just started over, it no longer includes the broker's stored samples.
@@ -114,13 +116,16 @@ struct QueueRecord: Sendable {
     /// nil if it had no stored samples.
     mutating func record(alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
         askedAt = now
-        // A screened queue is rarely read, so the broker's samples replace the history and fill the gaps.
-        if past != nil, screening != nil { history = Timeline() }
+        // A queue that is watched only through the list of counts is rarely read, so its history has gaps. The broker's
+        // samples replace it.
+        let isWatchedByCounts = screening != nil
+        if past != nil, isWatchedByCounts { history = Timeline() }
         if let queue { record(queue, at: now) }
         // Take the consumers only from this response, because Warren's broker omits their channels in the list of
         // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
         if let past { history.prepend(past, at: now) }
+        // This is set even if no samples came, so that they are not requested again.
         hasPast = true
     }
 
@@ -129,10 +134,12 @@ struct QueueRecord: Sendable {
         var updated = Screening(entry: entry, changedAt: now)
         if let previous = screening {
             if previous.entry == entry { updated.changedAt = previous.changedAt }
-            updated.settledAt = previous.entry.settled == entry.settled ? previous.settledAt : now
+            let hasSettledMessages = previous.entry.settled != entry.settled
+            updated.settledAt = hasSettledMessages ? now : previous.settledAt
         }
         screening = updated
-        // If nothing has changed since the queue was last read, the last sample of its history still holds.
+        // The last sample of the history still holds if the counts have not changed since the queue was last read, and
+        // no messages can have passed through without changing them.
         if let readAt, let screening, screening.changedAt <= readAt, !mayChangeUnseen { history.extend(to: now) }
         type = type ?? entry.type
         record(consumerCount: entry.consumers, at: now)
@@ -155,12 +162,17 @@ struct QueueRecord: Sendable {
     /// Records the queue's consumers, and counts those that are new. At the first reading, none counts as new.
     mutating func record(_ listed: [ConsumerInfo], at now: Seconds) {
         func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
-        let previousIdentities = consumers.map { Set($0.map(identity)) }
-        let newcomerCount = listed.count { previousIdentities?.contains(identity($0)) == false }
-        newConsumerCounts.append((newConsumerCounts.last ?? 0) + newcomerCount, at: now)
+        var newcomerTotal = newConsumerCounts.last ?? 0
+        if let previousConsumers = consumers {
+            let previousIdentities = Set(previousConsumers.map(identity))
+            newcomerTotal += listed.count { !previousIdentities.contains(identity($0)) }
+        }
+        newConsumerCounts.append(newcomerTotal, at: now)
         consumers = listed
-        hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix("warren.") }
-        if !listed.allSatisfy(\.isCounted) { uncountedAt = now }
+        let ownTagPrefix = "warren."
+        hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix(ownTagPrefix) }
+        let areAllDeliveriesCounted = listed.allSatisfy(\.isCounted)
+        if !areAllDeliveriesCounted { uncountedAt = now }
     }
 
     private mutating func record(consumerCount count: Int?, at now: Seconds) {

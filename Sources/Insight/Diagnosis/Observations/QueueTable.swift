@@ -135,7 +135,9 @@ struct QueueTable: Sendable {
         consumers = Dictionary(grouping: list, by: \.queue)
         for index in records.values.indices {
             let queueConsumers = consumers[records.keys[index]]
-            if queueConsumers != nil || records.values[index].consumers != nil {
+            // A queue that is missing from the list has no consumers, so any that were recorded before are cleared.
+            let wereConsumersRecorded = records.values[index].consumers != nil
+            if queueConsumers != nil || wereConsumersRecorded {
                 records.values[index].record(queueConsumers ?? [], at: now)
             }
         }
@@ -168,8 +170,8 @@ struct QueueTable: Sendable {
     private mutating func applySettings(to ids: [QueueID], _ policies: PolicyIndex) {
         for id in ids {
             if let queue = outline(of: id)?.queue, queue.effectivePolicyDefinition == nil {
-                let definition = policies.applied(to: queue).effectivePolicyDefinition
-                definitions[id] = definition?.isEmpty == false ? definition : nil
+                let definition = policies.applied(to: queue).effectivePolicyDefinition ?? [:]
+                definitions[id] = definition.isEmpty ? nil : definition
             }
             if records[id] != nil, let settings = settings(of: id) { records[id]?.record(settings: settings) }
             keepRecordUnlessQuiet(of: id)
@@ -226,7 +228,7 @@ struct QueueTable: Sendable {
 
     private func newRecord(of id: QueueID, firstSeen: Seconds) -> QueueRecord {
         var record = QueueRecord(at: firstSeen)
-        if let listed = consumers[id] { record.record(listed, at: firstSeen) }
+        if let listedConsumers = consumers[id] { record.record(listedConsumers, at: firstSeen) }
         return record
     }
 

@@ -153,11 +153,12 @@ package struct NodeReport: Hashable, Sendable, Codable {
         cluster.nodes.map { node in
             var report = NodeReport(
                 listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state)
+            // A cut link is added only to the report of the first of its two nodes.
             let cutOffPeers = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
             report.unreachable = (report.unreachable + cutOffPeers).distinctNames
-            if areDated, let since = node.since {
-                report.since = since / 1_000
-                report.isSinceExact = node.notBefore.map { since - $0 < exactnessMilliseconds }
+            if areDated, let sinceMilliseconds = node.since {
+                report.since = sinceMilliseconds / 1_000
+                report.isSinceExact = node.notBefore.map { sinceMilliseconds - $0 < exactnessMilliseconds }
             }
             report.evidence = node.evidence.isEmpty ? nil : node.evidence
             report.seenFrom = node.seenFrom
@@ -193,6 +194,7 @@ package struct Link: Hashable, Sendable, Codable {
     /// The deliveries that its session has not settled, on any link.
     let unsettled: Int
 
+    /// The links of a connection's sessions. Each is identified by its session's number and its own handle.
     package static func all(in sessions: [SessionInfo]) -> [Link] {
         sessions.flatMap { session -> [Link] in
             let publishers = session.incoming.map { (link: $0, isConsumer: false) }

@@ -92,7 +92,7 @@ extension Timeline<StatsSample> {
     static let cacheAge: Seconds = 30
 
     /// A figure in a list can be this many sampling intervals older than the broker's newest sample.
-    private static let maxListedAge = 1.5
+    private static let maxListedAgeInSteps = 1.5
 
     /// Adds a sample. If the counters have been reset, as after a restart, the timeline starts over.
     mutating func record(_ sample: StatsSample, at now: Seconds) {
@@ -115,11 +115,15 @@ extension Timeline<StatsSample> {
     mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout StatsSample) -> Void = { _ in }) {
         let localRows = rows
         let step = Seconds(KeptCounters.step)
-        let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
+        let longestSeriesCount = past.figures.values.map(\.count).max() ?? 0
+        // The span has a sample at each end.
+        let samplesInSpan = KeptCounters.span / KeptCounters.step + 1
+        let count = Swift.min(longestSeriesCount, samplesInSpan)
         // The figures of the first local sample may be older than its timestamp. So stop well before it. Otherwise a
         // broker sample with newer figures could come first, and the counters would seem to fall.
         let firstLocalTime = localRows.first?.time ?? now
-        let cutoff = firstLocalTime < now ? firstLocalTime - Self.maxListedAge * step : now
+        let hasLocalHistory = firstLocalTime < now
+        let cutoff = hasLocalHistory ? firstLocalTime - Self.maxListedAgeInSteps * step : now
         self = Timeline()
         for index in (0..<count).reversed() {
             // The newest sample is between 0 and one step old.

@@ -45,7 +45,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         var lastKeptTime = -Seconds.infinity
         rows = rows.filter { row in
             let age = now - row.until
-            guard age < Self.maxAge, row.until - lastKeptTime >= age * Self.resolution else { return false }
+            let minSpacing = age * Self.resolution
+            guard age < Self.maxAge, row.until - lastKeptTime >= minSpacing else { return false }
             lastKeptTime = row.until
             return true
         }
@@ -99,7 +100,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         let endedRows = rows.dropLast().filter { condition($0.value) }
         let pauses = endedRows.map { $0.until - $0.time }.sorted(by: >)
         guard let longest = pauses.first else { return 0 }
-        let elapsed = (rows.last?.time ?? 0) - (rows.first { condition($0.value) }?.time ?? 0)
+        let firstPauseStart = rows.first { condition($0.value) }?.time ?? 0
+        let elapsed = changedAt - firstPauseStart
         let isMostlyPaused = pauses.reduce(0, +) > elapsed / 2
         let secondLongest = pauses.dropFirst().first ?? 0
         return isMostlyPaused ? longest : secondLongest
@@ -136,8 +138,10 @@ extension Timeline<Int> {
     func rate(over window: Seconds) -> Double {
         let windowStart = end - window
         let rowAtWindowStart = rows.last { $0.time <= windowStart }
+        // That row's value was last seen at `until`, which may lie before the window or within it.
         let measuredFrom = rowAtWindowStart.map { Swift.min($0.until, windowStart) } ?? start
-        let elapsed = Swift.max(1, end - measuredFrom)
+        let minElapsed: Seconds = 1
+        let elapsed = Swift.max(minElapsed, end - measuredFrom)
         return Double(change(over: window)) / elapsed
     }
 
@@ -158,7 +162,9 @@ extension Timeline<Int> {
     func growth(over window: Seconds) -> Int? {
         guard let changeByThird = thirds(over: window) else { return nil }
         let totalGrowth = change(over: window)
-        let growsThroughout = changeByThird.allSatisfy { rise in rise * Self.growthParts > totalGrowth && rise > 0 }
+        func isSignificant(_ rise: Int) -> Bool { rise * Self.growthParts > totalGrowth }
+        let growsThroughout = changeByThird.allSatisfy { rise in isSignificant(rise) && rise > 0 }
+        // The bounds of `values(from:to:)` are in seconds before the end.
         guard growsThroughout,
             let peakOfFirstThird = values(from: window, to: window * 2 / 3).max(),
             let troughOfLastThird = values(from: window / 3).min()

@@ -33,14 +33,15 @@ struct Turnover: Sendable {
     mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {
         let previouslyOpen = open
         // At the first look, or after a long gap, it is not known when the connections were opened.
-        let isFirstLook = now - lookedAt > Timeline<Int>.maxGap
-        let firstSeenAt: Seconds? = isFirstLook ? nil : now
+        let isAfterGap = now - lookedAt > Timeline<Int>.maxGap
+        let firstSeenAt: Seconds? = isAfterGap ? nil : now
         open = [:]
         for connection in connections {
             open[connection.name] = previouslyOpen[connection.name] ?? (connection.vhost, firstSeenAt)
         }
+        let previousLookAt = lookedAt
         for (name, closedConnection) in previouslyOpen where open[name] == nil {
-            guard let seenAt = closedConnection.seenAt, lookedAt - seenAt < Self.maxStay else { continue }
+            guard let seenAt = closedConnection.seenAt, previousLookAt - seenAt < Self.maxStay else { continue }
             visits.append(Visit(connection: name, vhost: closedConnection.vhost, seenAt: seenAt))
             clientName = names[name] ?? clientName
         }
@@ -54,9 +55,10 @@ struct Turnover: Sendable {
     /// the last visit, its name becomes ``clientName`` at once.
     mutating func learnNames(_ connections: [ConnectionInfo]) {
         for connection in connections {
-            guard let name = connection.client.given else { continue }
-            if open[connection.name]?.seenAt != nil { names[connection.name] = name }
-            if visits.last?.connection == connection.name { clientName = name }
+            guard let givenName = connection.client.given else { continue }
+            let wasSeenToOpen = open[connection.name]?.seenAt != nil
+            if wasSeenToOpen { names[connection.name] = givenName }
+            if visits.last?.connection == connection.name { clientName = givenName }
         }
     }
 }

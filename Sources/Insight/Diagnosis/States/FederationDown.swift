@@ -12,9 +12,9 @@ struct FederationDown: ProblemRule {
     let error: String?
 
     static func find(in facts: Facts) -> [Detection] {
-        let downLinks = facts.observed.federationLinks.values.filter { link in
-            link.ran.duration { isRunning in !isRunning } >= facts.lag
-        }
+        func downtime(_ runHistory: Timeline<Bool>) -> Seconds { runHistory.duration { isRunning in !isRunning } }
+        // A link counts as down once that has lasted as long as the broker's figures may lag.
+        let downLinks = facts.observed.federationLinks.values.filter { downtime($0.ran) >= facts.lag }
         let linksByUpstream = Dictionary(grouping: downLinks) {
             BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost)
         }
@@ -26,7 +26,7 @@ struct FederationDown: ProblemRule {
             let objects = sortedLinks.map {
                 BrokerObject($0.type == "queue" ? .queue : .exchange, $0.resource, in: $0.vhost)
             }
-            let longestDowntime = links.map { link in link.ran.duration { isRunning in !isRunning } }.max() ?? 0
+            let longestDowntime = links.map { downtime($0.ran) }.max() ?? 0
             return Self(resources: sortedLinks.map(\.resource), error: error)
                 .detection(.warning, upstream, with: objects, lasted: longestDowntime)
         }
@@ -34,7 +34,8 @@ struct FederationDown: ProblemRule {
 
     /// The upstreams with a link that is not running. The link may just be starting, so another reading must decide.
     static func doubts(in facts: Facts) -> [Doubt] {
-        facts.observed.federationLinks.values.filter { $0.ran.last == false }.map {
+        let stoppedLinks = facts.observed.federationLinks.values.filter { $0.ran.last == false }
+        return stoppedLinks.map {
             Doubt(subject: BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost), lists: needs)
         }
     }

@@ -20,15 +20,16 @@ struct NodeDown: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let nodes = facts.observed.nodes
-        let hasMnesia = facts.observed.broker.map { $0.isRabbitMQ && !$0.capabilities.isAtLeast(4, 0) } == true
+        let isBeforeRabbitMQ4 = facts.observed.broker.map { $0.isRabbitMQ && !$0.capabilities.isAtLeast(4, 0) } ?? false
         return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
-                nodes: nodes.count, hasMnesia: hasMnesia)
+                nodes: nodes.count, hasMnesia: isBeforeRabbitMQ4)
             let mayBePlanned = [.draining, .stopped, .starting].contains(node.state)
             var detection = cause.detection(
                 mayBePlanned ? .warning : .critical, BrokerObject(.node, node.name),
                 lasted: node.since.map { facts.now - $0 } ?? 0)
+            // Without a time for the change of state, the log decides whether the beginning is known.
             if node.since != nil { detection.isBeginKnown = node.isSinceExact == true }
             return detection
         }

@@ -27,7 +27,8 @@ struct QueueDown: ProblemRule {
             let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count
             // An unexplained "minority" may be left over from a frozen node. Ignore it if a node may just have resumed,
             // or if these are the first readings, because the console may have started just after a freeze.
-            let isFirstReading = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
+            let timeObserved = (record.readAt ?? record.firstSeen) - record.firstSeen
+            let isFirstReading = timeObserved < facts.lag
             let isDoubtful = queue.state == "minority" && !isExplained && !isAlreadyOpen
             if isDoubtful, mayHaveResumed || isFirstReading { return nil }
             let downMembers = nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) }
@@ -42,6 +43,7 @@ struct QueueDown: ProblemRule {
         // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
         // then wrongly reports its queues as being in a minority.
         let mayBeFrozen = states.contains(.silent) || states.contains(.unknown)
+        // If a node is known to be in a minority or cut off, such a report may well be true.
         let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
         return mayBeFrozen && !isPartitioned
     }

@@ -20,6 +20,7 @@ struct ResourceAlarm: ProblemRule {
     let remedies: [Remedy]
 
     static func find(in facts: Facts) -> [Detection] {
+        // `alarmed` stands in for the list of nodes if the user may not read their alarms from it.
         (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
             guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
             let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }

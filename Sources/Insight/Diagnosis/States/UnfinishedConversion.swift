@@ -16,10 +16,12 @@ struct UnfinishedConversion: ProblemRule {
         facts.observed.queues.records.compactMap { id, record in
             guard ConversionNames.isTemporary(id) else { return nil }
             let names = ConversionNames(id)
-            guard facts.observed.queues[names.lock] == nil else { return nil }
+            let isConversionRunning = facts.observed.queues[names.lock] != nil
+            guard !isConversionRunning else { return nil }
             let messages = record.history.last?.total
+            let mayHoldMessages = messages != 0
             return Self(names: names, messages: messages)
-                .detection(messages == 0 ? .warning : .critical, .queue(id), with: [.queue(names.queue)], lasted: 0)
+                .detection(mayHoldMessages ? .critical : .warning, .queue(id), with: [.queue(names.queue)], lasted: 0)
         }
     }
 

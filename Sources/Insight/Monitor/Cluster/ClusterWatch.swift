@@ -39,6 +39,8 @@ struct ClusterWatch: Sendable {
     private static let maxListTime = Duration.seconds(3)
     /// The age at which the queue members reported by individual nodes are marked as stale.
     private static let membersLifetime = Duration.seconds(10)
+    /// The name under which an answer is recorded if it is not known which node gave it.
+    private static let unknownNode = ""
 
     /// Whether single nodes may be polled. This requires endpoints that support it, and a monitor that runs for long
     /// enough.
@@ -68,10 +70,13 @@ struct ClusterWatch: Sendable {
 
     init(endpoints: Int) { nodeWatch = NodeWatch(endpoints: endpoints) }
 
+    /// Whether the last plan chose to poll each node individually.
+    private var isPollingEachNode: Bool { observer.isAsked }
+
     /// Whether to poll each node individually. That is unnecessary for Warren's own nodes, which share a process and
     /// record their own timeline. With several configured addresses, all are polled even if only one node is known,
     /// because that node may have left its cluster.
-    private func asksNodes(_ contact: Contact) -> Bool {
+    private func shouldPollEachNode(_ contact: Contact) -> Bool {
         guard mayAskNodes, contact.broker?.product == .rabbitMQ else { return false }
         return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
     }
@@ -90,8 +95,9 @@ struct ClusterWatch: Sendable {
     /// Moves the cluster log's clock to `now`, and tells the observer how often it will get a list of nodes.
     mutating func advance(to now: Duration, _ state: MonitorState) {
         // The interval of the list does not apply while the nodes are polled individually.
-        observer.nodeListInterval = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
-        observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
+        observer.nodeListInterval = isPollingEachNode ? 0 : state.nodes.interval.inMilliseconds
+        let wallClockAtStart = state.wallClock
+        observer.advance(to: now.inMilliseconds, wallClock: wallClockAtStart + now / .seconds(1))
     }
 
     /// The time after which the request in flight is so late that a node may be silent. That request is for the list of
@@ -118,14 +124,15 @@ struct ClusterWatch: Sendable {
         let isFirstAnswerLate = isLate && contact.broker == nil
         let hasFirstRequestStalled = isFirstAnswerLate || contact.hasProvisionalCapabilities
         let isStalledAtStartup = !hasOverview && hasFirstRequestStalled
-        let pollsEachNode = isStalledAtStartup || asksNodes(contact)
+        let pollsEachNode = isStalledAtStartup || shouldPollEachNode(contact)
         observer.isAsked = pollsEachNode
         guard pollsEachNode else { return plan }
 
         let cluster = observer.cluster
         let queues = replicatedQueues(contact)
         // The overview will not arrive while lists hang, so carry on with what a node has reported about the broker.
-        if isStalledAtStartup, cluster.hasHangingLists, !contact.hasProvisionalCapabilities, let identity {
+        let hasAssumedIdentity = contact.hasProvisionalCapabilities
+        if isStalledAtStartup, cluster.hasHangingLists, !hasAssumedIdentity, let identity {
             contact.assume(identity)
         }
         let mustStartOver = takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now)
@@ -150,10 +157,13 @@ struct ClusterWatch: Sendable {
         let cluster = observer.cluster
         if cluster.hasHangingLists { recountUntil = now + Self.recountTime }
         let areListsUseless = cluster.hasHangingLists || cluster.isDivided
+        let areCapabilitiesKnown = contact.broker != nil
+        let mayCountQueueTwice = now < recountUntil
+        let nodesReportLeaders = hasReplicatedQueues && nodeWatch.getsMembers
         let previousPrecautions = precautions
         precautions = Precautions(
-            suspendsLists: contact.broker != nil && areListsUseless, recounts: now < recountUntil,
-            hasLeaders: hasReplicatedQueues && nodeWatch.getsMembers)
+            suspendsLists: areCapabilitiesKnown && areListsUseless, recounts: mayCountQueueTwice,
+            hasLeaders: nodesReportLeaders)
         let betterEndpoint = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
         guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
 
@@ -187,9 +197,12 @@ struct ClusterWatch: Sendable {
     func write(to state: inout MonitorState, leadershipInterval: Duration, at now: Duration) {
         state.watched = watched
         state.watchedByUser = watchList.added
-        if !state.recordsTimeline {
+        let nodesReportLeaders = precautions.hasLeaders
+        let brokerRecordsTimeline = state.recordsTimeline
+        if !brokerRecordsTimeline {
             state.clusterLog = observer.log
-            let leaderPollInterval = precautions.hasLeaders ? PollingLimits.leadershipInterval : leadershipInterval
+            let shortestInterval = PollingLimits.leadershipInterval
+            let leaderPollInterval = nodesReportLeaders ? shortestInterval : leadershipInterval
             state.clusterLog.precision = leaderPollInterval.inMilliseconds
             state.clusterLog.clients = state.probe?.counts
         } else if state.clusterLog.isPolled {
@@ -199,7 +212,7 @@ struct ClusterWatch: Sendable {
         }
         // If the individual nodes do not report the leaders, `receive` has already stored them from the scheduler's
         // request.
-        guard precautions.hasLeaders else { return }
+        guard nodesReportLeaders else { return }
         let areMembersOld = if let membersReadAt { now - membersReadAt > Self.membersLifetime } else { false }
         let isLate = !state.isPaused && areMembersOld
         state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
@@ -212,7 +225,7 @@ struct ClusterWatch: Sendable {
     mutating func leaveEndpoint(_ state: inout MonitorState) {
         timelineAskedAt = nil
         // If the nodes are polled individually, their heartbeats show the loss of contact.
-        if !observer.isAsked { observer.loseContact() }
+        if !isPollingEachNode { observer.loseContact() }
         // With a single address the same endpoint is tried again, so what it has reported stays valid.
         guard state.endpoints.count > 1 else { return }
         state.faults.value = nil
@@ -242,12 +255,14 @@ struct ClusterWatch: Sendable {
 
     /// Updates the watch list and the known leaders from queues that were read in full.
     mutating func recordQueues(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
-        // Ignore a page that may come from a stray node, which has left the cluster and so lists no queues.
+        // Ignore a page that may come from a stray node, which has left the cluster and so lists no queues. While
+        // the cluster is divided, its nodes contradict each other, so no page can be trusted.
         let mayBeFromStrayNode = page.items.isEmpty && !observer.cluster.nodes.allSatisfy(\.isServing)
         guard !observer.cluster.isDivided, !mayBeFromStrayNode else { return }
         watchList.update(from: page, state.listedQueues)
         watchAffectedQueues(state)
-        // Do not take leaders from a node without a majority, because it lists the other nodes' queues as down.
+        // Do not take leaders from an unavailable node. One that has lost its majority still answers, but lists the
+        // other nodes' queues as down.
         let answeringNode = nodeWatch.node(at: contact.endpoint).flatMap { observer.cluster[$0] }
         if let answeringNode, answeringNode.isAway { return }
         let ids = Set(watched)
@@ -316,7 +331,7 @@ struct ClusterWatch: Sendable {
     ) {
         let askedAt = nodeWatch.finish(question, answer, at: now)
         switch answer {
-        case .site(let node, _): identify(node, at: question.endpoint)
+        case .site(let nodeBehindEndpoint, _): identify(nodeBehindEndpoint, at: question.endpoint)
         case .identity(let broker): identity = broker
         case .heartbeat(let heartbeat):
             if let node = nodeWatch.node(of: question) {
@@ -324,7 +339,7 @@ struct ClusterWatch: Sendable {
             }
         case .nodes(let nodes):
             let missedNodes = nodes.filter { $0.running == false }.map(\.name)
-            let answeringNode = node(at: question.endpoint, missing: missedNodes)
+            let answeringNode = nodeThatAnswered(at: question.endpoint, reportingUnreachable: missedNodes)
             record(NodeSignal.Answer(nodes), by: answeringNode, during: askedAt...now, &state)
         case .members(let statuses):
             record(members: statuses, from: question.endpoint, during: askedAt...now, &state)
@@ -332,7 +347,8 @@ struct ClusterWatch: Sendable {
         case .depths(let entries): store(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:
             // This failure is evidence too: before RabbitMQ 4.3, the request fails when a member's node is gone.
-            record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
+            let answeringNode = nodeWatch.node(at: question.endpoint) ?? Self.unknownNode
+            record(.members([:]), by: answeringNode, during: askedAt...now, &state)
         case .failed(let error):
             // An error response also proves that the broker is reachable.
             if let error, !error.isUnanswered { observer.recordResponse() }
@@ -345,13 +361,13 @@ struct ClusterWatch: Sendable {
         _ state: inout MonitorState
     ) {
         let missedNodes = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
-        let answeringNode = node(at: endpoint, missing: missedNodes)
+        let answeringNode = nodeThatAnswered(at: endpoint, reportingUnreachable: missedNodes)
         record(
             NodeSignal.Answer(Array(statuses.values), by: answeringNode), by: answeringNode, during: time,
             &state)
         membersReadAt = time.upperBound
-        let from = time.lowerBound.inMilliseconds
-        for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
+        let askedAt = time.lowerBound.inMilliseconds
+        for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: askedAt) } }
     }
 
     /// Stores the scheduler's list of nodes, and records it as evidence about the cluster. A list from a stray node,
@@ -374,6 +390,7 @@ struct ClusterWatch: Sendable {
         guard !isStray else { return }
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
         let areReleasesKnown = !previousReleases.isEmpty && !state.releases.isEmpty
+        // An upgrade makes the monitor request the capabilities again, which could hang while lists are suspended.
         hasSeenUpgrade = areReleasesKnown && previousReleases != state.releases && !precautions.suspendsLists
         state.history.record(nodes: nodes, at: now)
     }
@@ -403,7 +420,8 @@ struct ClusterWatch: Sendable {
     /// Updates the rows of the queue list with counts from Prometheus, while the request for the list itself hangs.
     private func store(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
         guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
-        let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
+        let entriesWithCounts = entries.filter { $0.ready != nil }
+        let counts = Dictionary(entriesWithCounts.map { ($0.id, $0) }, uniquingKeysWith: { _, last in last })
         for index in page.items.indices {
             if let entry = counts[page.items[index].id] { page.items[index].setCounts(from: entry) }
         }
@@ -420,9 +438,9 @@ struct ClusterWatch: Sendable {
 
     /// The node that has answered at an endpoint; empty if that is not known. A node never reports itself as
     /// unreachable, so if the assumed node is among `missed`, another node must have answered.
-    private mutating func node(at endpoint: Int, missing missed: [String]) -> String {
+    private mutating func nodeThatAnswered(at endpoint: Int, reportingUnreachable missed: [String]) -> String {
         if let node = nodeWatch.node(at: endpoint), missed.contains(node) { identify(nil, at: endpoint) }
-        return nodeWatch.node(at: endpoint) ?? ""
+        return nodeWatch.node(at: endpoint) ?? Self.unknownNode
     }
 
     /// Records the scheduler's list of nodes as evidence, unless the broker records its own timeline. If the nodes can
@@ -431,18 +449,19 @@ struct ClusterWatch: Sendable {
         list: NodeSignal.Answer, during time: ClosedRange<Duration>, _ contact: Contact, _ state: inout MonitorState
     ) {
         guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
-        let recentPart = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
+        let earliestPromptStart = time.upperBound - Self.maxListTime
         let canPollNodes = mayAskNodes && contact.broker?.product == .rabbitMQ
-        let hasNodesToAsk = listedNodes.count > 1 || asksNodes(contact)
+        let hasNodesToAsk = listedNodes.count > 1 || shouldPollEachNode(contact)
         let hasOtherEvidence = canPollNodes && hasNodesToAsk
         guard hasOtherEvidence else {
-            // This list is the only evidence, so it counts however slow it was.
+            // This list is the only evidence, so it counts however slow it was, but is dated as if it were prompt.
+            let recentPart = time.clamped(to: earliestPromptStart...time.upperBound)
             return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
         }
-        let wasPrompt = recentPart == time
+        let wasPrompt = time.lowerBound >= earliestPromptStart
         guard wasPrompt else { return }
         let missedNodes = listedNodes.filter(\.value.isMiss).map(\.key)
-        let answeringNode = node(at: contact.endpoint, missing: missedNodes)
+        let answeringNode = nodeThatAnswered(at: contact.endpoint, reportingUnreachable: missedNodes)
         record(list, by: answeringNode, during: time, &state)
     }
 

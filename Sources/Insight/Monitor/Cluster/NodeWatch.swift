@@ -108,7 +108,7 @@ struct NodeWatch: Sendable {
     /// The time between questions while a queue awaits an election, and between heartbeats just after a change.
     private static let shortInterval = Duration.milliseconds(200)
     /// How long the short interval is used after a change.
-    private static let shortIntervalTime = Duration.milliseconds(1_500)
+    private static let fastPacePeriod = Duration.milliseconds(1_500)
     /// How often a node is asked for its list of nodes while all is well. The longer interval applies if the reports of
     /// queue members already cover all nodes.
     private static let calmListInterval = (usual: Duration.seconds(5), withMembers: Duration.seconds(30))
@@ -133,16 +133,18 @@ struct NodeWatch: Sendable {
 
     /// The maximum number of additional questions of one kind in flight while an earlier one is overdue. It applies if
     /// there is only one address, which may be a load balancer.
-    private static let maxExtra = 7
+    private static let maxExtraLanes = 7
     /// While fewer than this many questions of one kind are unanswered, the next is sent as soon as the previous one is
     /// overdue. After that, they are sent once a second.
     private static let maxQuickQuestions = 4
     /// A single address may be a load balancer until this many answers in a row have named the same node.
-    private static let trustAfter = 6
+    private static let answersToTrustAddress = 6
     /// The time used for a question that has never been asked, so that it sorts before all others.
     private static let neverAsked = Duration.seconds(-1)
 
     private var sites: [Site]
+    /// Whether the whole cluster is reached through one address, which may therefore be a load balancer's.
+    private var hasSingleAddress: Bool { sites.count == 1 }
     private var slots: [Lane: Slot] = [:]
     /// The neighbour nodes that have answered at least once. Until a neighbour has answered, a failed heartbeat proves
     /// nothing, because a firewall may be blocking it.
@@ -158,7 +160,7 @@ struct NodeWatch: Sendable {
     /// The node behind an endpoint; nil if that is not known, or if the address may be a load balancer's.
     func node(at endpoint: Int) -> String? {
         let site = sites[endpoint]
-        let mayBeBalancer = sites.count == 1 && site.answers < Self.trustAfter
+        let mayBeBalancer = hasSingleAddress && site.answers < Self.answersToTrustAddress
         return site.isShared || mayBeBalancer ? nil : site.node
     }
 
@@ -210,6 +212,7 @@ struct NodeWatch: Sendable {
         case (_, .site(_, let neighbours)): sites[question.endpoint].neighbours = neighbours
         case (.heartbeat(let neighbour?), .heartbeat(let heartbeat)):
             if heartbeat == .answers { reached.insert(neighbour) }
+            // A neighbour that has never answered may be behind a firewall, so it is tried only rarely.
             if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
         // Wait in proportion to the reply time, because with many quorum queues the metrics are expensive for the
         // broker.
@@ -219,7 +222,9 @@ struct NodeWatch: Sendable {
         case (.members, .failed(.server(500, _)?)):
             getsMembers = false
             slot.notBefore = now + Self.crashRetry
+        // The broker has no members to report, or no such list of nodes.
         case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + Self.unsupportedRetry
+        // The node reports no terms, so do not ask it again during the current alert.
         case (.terms, .failed): slot.notBefore = now + Self.alertTime
         case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):
             slot.notBefore = now + PollingLimits.refusedRetry
@@ -234,8 +239,11 @@ struct NodeWatch: Sendable {
     mutating func plan(_ situation: Situation, at now: Duration) -> (questions: [Question], wake: Duration) {
         var plan = Plan(now: now, wake: now + Self.interval)
         let cluster = situation.cluster
-        let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
-        let pace = sinceChange < Self.shortIntervalTime ? Self.shortInterval : Self.interval
+        func hasChanged(within period: Duration) -> Bool {
+            guard let changedAt = situation.changedAt else { return false }
+            return now - changedAt < period
+        }
+        let pace = hasChanged(within: Self.fastPacePeriod) ? Self.shortInterval : Self.interval
         for question in heartbeats { ask(question, every: pace, &plan) }
         let responsiveEndpoints = sites.indices.filter { index in
             let heartbeat = node(at: index).flatMap { cluster.contacts[$0]?.heartbeat }
@@ -245,14 +253,16 @@ struct NodeWatch: Sendable {
 
         let isLate = checkForLateAnswer(situation, &plan)
         let hasNetworkTrouble = cluster.hasHangingLists || cluster.isDivided || !cluster.cutLinks.isEmpty
-        let isAlert = isLate || sinceChange < Self.alertTime || hasNetworkTrouble
-        let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
+        let isAlert = isLate || hasChanged(within: Self.alertTime) || hasNetworkTrouble
+        // An election can be followed only while the requests for the queues' members succeed.
+        let isElecting = hasChanged(within: Self.alertTime) && !situation.leaderless.isEmpty && getsMembers
         let urgency = Urgency(pace: pace, isAlert: isAlert, isElecting: isElecting)
         // While all is well only one endpoint is asked for members, so this order makes the endpoints take turns.
         let longestWaitingFirst = responsiveEndpoints.sorted { askedAt(.members, $0) < askedAt(.members, $1) }
         for index in longestWaitingFirst { askForNodesAndMembers(at: index, situation, urgency, &plan) }
         queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
 
+        // A late answer suggests that a node has just gone silent, unless the lists are already known to hang.
         let mayBeAboutToElect = isLate && !cluster.hasHangingLists
         askForMetrics(situation, expectsElection: isElecting || mayBeAboutToElect, &plan)
         return (plan.questions, plan.wake)
@@ -274,11 +284,12 @@ struct NodeWatch: Sendable {
     ) {
         let queues = nextQueues(situation, at: index, isElecting: urgency.isElecting)
         // If the members of these queues reveal the state of every node, the list of nodes is needed less often.
-        let coveredNodes = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
+        var coveredNodes = Set(queues.flatMap(\.members))
+        if let askedNode = node(at: index) { coveredNodes.insert(askedNode) }
         let coversAll =
             getsMembers && !queues.isEmpty && coveredNodes.isSuperset(of: situation.cluster.nodes.map(\.name))
         let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
-        askWithoutWaiting(
+        askEvenIfUnanswered(
             Question(kind: .nodes, endpoint: index), every: urgency.isAlert ? urgency.pace : calmInterval, &plan)
         // While the cluster is healthy, ask only one node per interval for the members of queues.
         if let lastAskedAt = membersAskedAt, !urgency.isAlert, plan.now < lastAskedAt + Self.interval {
@@ -288,7 +299,8 @@ struct NodeWatch: Sendable {
         // At startup no queues are known yet. A question without queues then uses any quorum queue.
         guard !queues.isEmpty || situation.isStalledAtStartup else { return }
         let question = Question(kind: .members, endpoint: index, queues: queues.map(\.id))
-        let wasAsked = askWithoutWaiting(question, every: urgency.isElecting ? Self.shortInterval : urgency.pace, &plan)
+        let membersInterval = urgency.isElecting ? Self.shortInterval : urgency.pace
+        let wasAsked = askEvenIfUnanswered(question, every: membersInterval, &plan)
         guard wasAsked else { return }
         membersAskedAt = plan.now
         for queue in queues { queuesAskedAt[queue.id] = plan.now }
@@ -315,7 +327,7 @@ struct NodeWatch: Sendable {
     /// is requested often until enough answers agree on it, and rarely after that.
     private mutating func askWhoAnswers(at endpoint: Int, _ situation: Situation, _ plan: inout Plan) {
         if situation.needsIdentity {
-            askWithoutWaiting(Question(kind: .identity, endpoint: endpoint), every: Self.interval, &plan)
+            askEvenIfUnanswered(Question(kind: .identity, endpoint: endpoint), every: Self.interval, &plan)
         }
         // The name comes from the overview, which would hang like the lists.
         guard !situation.cluster.hasHangingLists, !situation.cluster.nodes.isEmpty else { return }
@@ -367,14 +379,15 @@ struct NodeWatch: Sendable {
     /// earlier ones are unanswered. A load balancer may have sent those to a silent node. Each repetition takes a
     /// ``Lane`` of its own, so the number of lanes limits how many are in flight.
     @discardableResult
-    private mutating func askWithoutWaiting(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool
+    private mutating func askEvenIfUnanswered(_ question: Question, every interval: Duration, _ plan: inout Plan)
+        -> Bool
     {
         guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
-        let extraLaneCount = sites.count == 1 ? Self.maxExtra : 1
+        let extraLaneCount = hasSingleAddress ? Self.maxExtraLanes : 1
         let lanes = (0...extraLaneCount).map { extra in
-            var lane = question
-            lane.extra = extra
-            return (question: lane, slot: slots[Lane(lane)] ?? Slot())
+            var repetition = question
+            repetition.extra = extra
+            return (question: repetition, slot: slots[Lane(repetition)] ?? Slot())
         }
         // Send the first extra questions quickly, because it takes three answers to identify a silent node. A question
         // for the broker's identity needs only one answer.
@@ -386,6 +399,7 @@ struct NodeWatch: Sendable {
         guard let freeLane = lanes.first(where: { !$0.slot.isOpen }) else { return false }
         if due > plan.now { plan.wake = min(plan.wake, due) }
         guard due <= plan.now else { return false }
+        // The pause has passed in every lane, so no further interval applies.
         return ask(freeLane.question, every: .zero, &plan)
     }
 
@@ -488,7 +502,8 @@ extension NodeWatch.Question {
         }
     }
 
-    /// The members of the first quorum queue that can be read and has more than one.
+    /// The members of the first quorum queue that can be read and has more than one. If there is no such
+    /// queue, the answer is a failure without an error.
     private static func membersOfAnyQueue(at endpoint: any NodeAsking) async throws(EndpointError) -> NodeWatch.Answer {
         // Try only one queue from each vhost. The names come from Prometheus, so they may include vhosts that the user
         // may not access.
@@ -497,6 +512,7 @@ extension NodeWatch.Question {
                 let members = try await endpoint.members(of: queue)
                 if members.count > 1 { return .members([queue: members]) }
             } catch let error where !error.isUnanswered {
+                // The broker itself has answered with this error, so another queue may still be readable.
                 continue
             }
         }

@@ -44,7 +44,7 @@ package struct StopCheck: Hashable, Sendable {
     /// How long a node must stay healthy before it is trusted again, multiplied by its number of recent failures.
     private static let probation: Milliseconds = 60_000
     /// A failure counts as recent for this long.
-    private static let memory: Milliseconds = 600_000
+    private static let failureMemory: Milliseconds = 600_000
 
     /// What stopping the node would do. A member that has not caught up counts as missing.
     package let impact: FaultImpact
@@ -57,8 +57,7 @@ package struct StopCheck: Hashable, Sendable {
         let queues = census.value?.placedQueues ?? []
         // Count a starting node as down, because it may never finish starting.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
-        // A queue without a list of members, such as a classic queue, may be on the node too.
-        let hostedQueues = queues.filter { $0.members?.contains(node) != false }
+        let hostedQueues = queues.filter { $0.mayBeHosted(on: node) }
         impact = FaultImpact(of: .node(node, .crash), queues: hostedQueues, nodes: nodes, links: state.cluster.cutLinks)
 
         let clusterObjections: [Objection?] = [
@@ -76,7 +75,7 @@ package struct StopCheck: Hashable, Sendable {
     package static func lag(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>) -> [Objection] {
         let nodeState = state.cluster[node]?.state ?? .unknown
         guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
-        let hostedQueues = (census.value?.placedQueues ?? []).filter { $0.members?.contains(node) != false }
+        let hostedQueues = (census.value?.placedQueues ?? []).filter { $0.mayBeHosted(on: node) }
         let laggingQueues = Self.laggingQueues(on: node, hostedQueues)
         let lag =
             laggingQueues.isEmpty
@@ -109,6 +108,7 @@ package struct StopCheck: Hashable, Sendable {
             return Objection(
                 answer: .wait, reason: "the cluster would have no majority until \(startingNode.name) is serving")
         }
+        // Include the queues that lack a majority even before the node stops.
         let stoppedIDs = impact.losesMajority + impact.lacksMajority
         guard !stoppedIDs.isEmpty else { return nil }
         let affectedQueues = queues.filter { stoppedIDs.contains($0.id) }
@@ -132,13 +132,16 @@ package struct StopCheck: Hashable, Sendable {
     /// Returns an objection if a node has failed too recently to be trusted. Each recent failure extends the time for
     /// which it must stay healthy.
     private static func unsteadiness(of other: ClusterNode, _ log: ClusterLog) -> Objection? {
-        let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
-        let failures = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
+        let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < failureMemory }
+        let interruptions = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
         let crashes = recentPeriods.filter { [.down, .crashed].contains($0.state) }
         // The first crash is not counted, because it may have been a planned restart.
-        let countedPeriods = failures + crashes.dropFirst()
+        let countedPeriods = interruptions + crashes.dropFirst()
         // One failure may pass through several states, so skip each period that directly continues another one.
-        let failureCount = countedPeriods.count { period in !countedPeriods.contains { $0.end == period.begin } }
+        let failureCount = countedPeriods.count { period in
+            let continuesAnother = countedPeriods.contains { $0.end == period.begin }
+            return !continuesAnother
+        }
         guard let latestFailure = countedPeriods.max(by: { $0.until < $1.until }), let state = latestFailure.state,
             log.now - latestFailure.until < probation * Double(failureCount)
         else { return nil }
@@ -184,17 +187,19 @@ package struct StopCheck: Hashable, Sendable {
         }
         guard let value = census.value, let readAt = census.sampledAt else {
             let reason = "the queues have not been read" + (census.error.map { ": \($0.message)" } ?? "")
-            return Objection(answer: .unknown, reason: reason, awaitsData: census.error?.isTemporary != false)
+            let hasFailedForGood = census.error?.isTemporary == false
+            return Objection(answer: .unknown, reason: reason, awaitsData: !hasFailedForGood)
         }
         if let omission = value.omission { return Objection(answer: .unknown, reason: omission) }
         if isOutOfDate(census, readAt: readAt, state) {
             return Objection(answer: .unknown, reason: "the data is out of date", awaitsData: true)
         }
-        let unplacedQueue = value.placedQueues.first { queue in
+        // A queue that needs a majority is located by its online members, and any other queue by its node.
+        let unlocatedQueue = value.placedQueues.first { queue in
             if queue.type?.needsMajority == true { return queue.online == nil }
             return queue.type == nil || queue.node == nil
         }
-        return unplacedQueue.map {
+        return unlocatedQueue.map {
             Objection(answer: .unknown, reason: "the broker does not report where \($0.name) is stored")
         }
     }
@@ -248,6 +253,12 @@ package struct StopCheck: Hashable, Sendable {
     private static func laggingQueues(on node: String, _ queues: [QueueInfo]) -> [QueueID] {
         queues.filter { $0.members?.contains(node) == true && $0.online?.contains(node) == false }.map(\.id)
     }
+}
+
+extension QueueInfo {
+    /// Whether the node is one of the members. A queue without a list of members, such as a classic queue, may be on
+    /// any node.
+    fileprivate func mayBeHosted(on node: String) -> Bool { self.members?.contains(node) ?? true }
 }
 
 extension [QueueID] {

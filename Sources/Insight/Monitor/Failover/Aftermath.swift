@@ -36,7 +36,7 @@ struct AftermathWatch: Sendable {
 
         /// The last two readings up to `time`. Two are needed because a client that appears in only one may be
         /// short-lived.
-        func pair(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
+        func lastTwo(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
     }
 
     /// The consumers, publishers and leaders of the queues at one time.
@@ -44,7 +44,7 @@ struct AftermathWatch: Sendable {
         var consumers: [QueueID: Int] = [:]
         var published: Set<QueueID> = []
         /// The most quorum queues that one node leads.
-        var mostLed = 0
+        var mostLedByOneNode = 0
     }
 
     /// The minimum time between two kept readings.
@@ -100,6 +100,7 @@ struct AftermathWatch: Sendable {
         // A client that connected just before the incident is not in `awaitedClients`. So do not report that all
         // clients are back until the total number of connections has also recovered.
         let hasFewerConnections = currentClients.values.reduce(0, +) < (connectionsBefore ?? 0)
+        // Once all clients have been reported as back, a later fall in the total does not undo it.
         let wereAllClientsBack = missingClients == []
         let isUndecided = awaitedClients.isEmpty && !wereAllClientsBack && hasFewerConnections
         missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
@@ -109,10 +110,11 @@ struct AftermathWatch: Sendable {
     mutating func evaluate(_ state: MonitorState, at now: Seconds) -> Aftermath {
         let log = state.clusterLog
         // Convert the incident's times from the log's clock to the monitor's, by way of the wall clock.
+        let wallClockAtMonitorStart = state.wallClock
         let times = log.incidents.last.map { incident in
             (
-                earliest: log.wallClock(at: incident.earliest) - state.wallClock,
-                seen: log.wallClock(at: incident.at) - state.wallClock
+                earliest: log.wallClock(at: incident.earliest) - wallClockAtMonitorStart,
+                seen: log.wallClock(at: incident.at) - wallClockAtMonitorStart
             )
         }
         guard let times, now - times.seen < Self.lifetime else {
@@ -146,16 +148,18 @@ struct AftermathWatch: Sendable {
             awaitedClients = [:]
         }
         incident = times
-        let earlierUses = uses.pair(before: times.lowerBound)
+        let earlierUses = uses.lastTwo(before: times.lowerBound)
         if let first = earlierUses.first, let last = earlierUses.last {
-            awaitedUse.consumers.merge(Self.lasting(first.consumers, last.consumers), uniquingKeysWith: max)
+            awaitedUse.consumers.merge(Self.commonCounts(first.consumers, last.consumers), uniquingKeysWith: max)
             awaitedUse.published.formUnion(first.published.intersection(last.published))
-            // An earlier incident may already have skewed the leaders, so keep the lower figure. 0 means none yet.
-            awaitedUse.mostLed = awaitedUse.mostLed > 0 ? min(awaitedUse.mostLed, last.mostLed) : last.mostLed
+            // An earlier incident may already have skewed the leaders, so keep the lower figure.
+            let hasEarlierFigure = awaitedUse.mostLedByOneNode > 0
+            awaitedUse.mostLedByOneNode =
+                hasEarlierFigure ? min(awaitedUse.mostLedByOneNode, last.mostLedByOneNode) : last.mostLedByOneNode
         }
-        let earlierClients = connections.pair(before: times.lowerBound)
+        let earlierClients = connections.lastTwo(before: times.lowerBound)
         if let first = earlierClients.first, let last = earlierClients.last {
-            awaitedClients.merge(Self.lasting(first, last), uniquingKeysWith: max)
+            awaitedClients.merge(Self.commonCounts(first, last), uniquingKeysWith: max)
         }
         connectionsBefore = earlierClients.last?.values.reduce(0, +)
         missingClients = nil
@@ -164,16 +168,16 @@ struct AftermathWatch: Sendable {
     }
 
     /// The keys that both readings have, each with the lower of its two counts.
-    private static func lasting<Key>(_ first: [Key: Int], _ last: [Key: Int]) -> [Key: Int] {
-        var commonCounts: [Key: Int] = [:]
+    private static func commonCounts<Key>(_ first: [Key: Int], _ last: [Key: Int]) -> [Key: Int] {
+        var counts: [Key: Int] = [:]
         for (key, lastCount) in last {
-            if let firstCount = first[key] { commonCounts[key] = min(firstCount, lastCount) }
+            if let firstCount = first[key] { counts[key] = min(firstCount, lastCount) }
         }
-        return commonCounts
+        return counts
     }
 
     /// Finds the queues whose consumers or publishers have not returned. Skips a queue that is down or has no
-    /// statistics yet, because its figures say nothing about its clients.
+    /// statistics yet, because its figures say nothing about its clients. Also notes the leaders, for `imbalance`.
     private mutating func compare(_ queues: [QueueInfo]) {
         var missingConsumers: [String] = []
         var silentQueues: [String] = []
@@ -205,7 +209,7 @@ struct AftermathWatch: Sendable {
         else { return nil }
         let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
         // An imbalance that existed before the incident was not caused by it, and is not reported.
-        let isWorseThanBefore = leaderCount > awaitedUse.mostLed
+        let isWorseThanBefore = leaderCount > awaitedUse.mostLedByOneNode
         let isWellAboveFairShare =
             leaderCount >= Int(fairShare) + Self.excess.queues && Double(leaderCount) > fairShare * Self.excess.factor
         guard isWorseThanBefore, isWellAboveFairShare else { return nil }
@@ -223,7 +227,7 @@ struct AftermathWatch: Sendable {
             if let consumers = queue.consumers, consumers > 0 { use.consumers[queue.id] = consumers }
             if queue.isPublishedTo { use.published.insert(queue.id) }
         }
-        use.mostLed = Dictionary(leaders(of: queues).map { ($0, 1) }, uniquingKeysWith: +).values.max() ?? 0
+        use.mostLedByOneNode = Dictionary(leaders(of: queues).map { ($0, 1) }, uniquingKeysWith: +).values.max() ?? 0
         return use
     }
 
@@ -231,8 +235,10 @@ struct AftermathWatch: Sendable {
     /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
         let applicationConnections = connections.filter { connection in
-            let hasApplicationName = connection.client.given?.hasPrefix("warren") == false
-            return connection.client.product != "Warren" || hasApplicationName
+            guard connection.client.product == "Warren" else { return true }
+            // The demo's services use Warren's client library too, but give their connections names of their own.
+            guard let name = connection.client.given else { return false }
+            return !name.hasPrefix("warren")
         }
         let names = applicationConnections.map {
             $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")"

@@ -135,17 +135,18 @@ package struct FailoverTimeline: Hashable, Sendable {
         events = self.isLive ? lines.reversed() : lines
     }
 
-    /// A window that is wide enough for the longest outage that has ended, or for the whole course of the incident.
+    /// A window that is wide enough for the longest outage that has ended. With `showsRepair`, it covers the whole
+    /// course of the incident.
     private static func window(
         around incident: Incident, outages: [Outage], in recording: ClusterLog, width: Int, showsRepair: Bool
     ) -> FailoverWindow {
-        let recoveryTimes = outages.compactMap { outage -> Double? in
+        let outageDurations = outages.compactMap { outage -> Double? in
             guard case .ended(_, let recoveredAt) = outage else { return nil }
             return recoveredAt - incident.at
         }
-        let longestOutage = recoveryTimes.max()
-        let recoveredAt = incident.at + max(0, longestOutage ?? leastSpan)
-        let initialRange = incident.begin...recoveredAt
+        let longestOutage = outageDurations.max()
+        let lastRecoveryAt = incident.at + max(0, longestOutage ?? leastSpan)
+        let initialRange = incident.begin...lastRecoveryAt
         let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
         return FailoverWindow(
             around: shownRange.lowerBound, outage: shownRange.upperBound - shownRange.lowerBound, count: width,
@@ -158,7 +159,7 @@ package struct FailoverTimeline: Hashable, Sendable {
     {
         guard let incident else { return recording.queues.map { _ in .notMeasured } }
         let previousIncident = incidents.last { $0.at < incident.at }
-        let previousIncidentEnd = previousIncident.map { $0.at + FailoverWindow.after } ?? -.infinity
+        let previousIncidentEnd = previousIncident.map { $0.at + Incident.maxPauseDelay } ?? -.infinity
         // A broker that records its own timeline and reports test clients is running Warren's demo.
         let isDemo = recording.clients != nil && !recording.isPolled
         return recording.queues.map {
@@ -166,6 +167,8 @@ package struct FailoverTimeline: Hashable, Sendable {
         }
     }
 
+    /// One lane for each node, with its phase in every cell and its phase now. A cell in the future or before the first
+    /// poll has no phase. `focus` is the queue whose leader and followers the lanes show.
     private static func lanes(in recording: ClusterLog, window: FailoverWindow, focus: ClusterLog.Queue?) -> [NodeLane]
     {
         let history = LaneHistory(recording, queue: focus)
@@ -233,14 +236,13 @@ extension FailoverTimeline.QueueLine {
     }
 
     /// The outage that the broker's own events show. A short election may fall between two infrequent publishes, and
-    /// leave no gap in the confirms.
+    /// leave no gap in the confirms. Returns `Outage.none` if the log is only polled, or shows no finished election.
     private static func electionOutage(
         of incident: Incident?, among leaderlessPeriods: [ClusterLog.Period], _ recording: ClusterLog
     ) -> Outage {
         guard !recording.isPolled, let incident else { return .none }
-        let election = leaderlessPeriods.first {
-            $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
-        }
+        let initialPhaseEnd = incident.at + FailoverWindow.after
+        let election = leaderlessPeriods.first { $0.from >= incident.earliest && $0.from < initialPhaseEnd }
         guard let electionEnd = election?.end else { return .none }
         return .ended(from: incident.at, to: electionEnd.at)
     }
@@ -249,11 +251,12 @@ extension FailoverTimeline.QueueLine {
     /// that contains `now`.
     private static func cells(of outage: Outage, in window: FailoverWindow, now: Double) -> Range<Int>? {
         guard let gap = outage.gap else { return nil }
-        // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
         let startPosition = (gap.from - window.start) / window.cell
         let endPosition = ((gap.to ?? now) - window.start) / window.cell
+        // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
+        let cellOfLastConfirm = Int(startPosition.rounded(.down).clamped)
         let endRounding: FloatingPointRoundingRule = gap.to == nil ? .up : .down
-        let startCell = max(0, Int(startPosition.rounded(.down).clamped) + 1)
+        let startCell = max(0, cellOfLastConfirm + 1)
         let endCell = min(window.count, Int(endPosition.rounded(endRounding).clamped))
         return startCell < endCell ? startCell..<endCell : nil
     }
@@ -282,15 +285,18 @@ private struct LeaderlessHistory {
     func isLeaderless(in cell: Int, of window: FailoverWindow) -> Bool? {
         guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else { return nil }
         if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
-        let from = window.time(of: cell)
-        let to = from + window.cell
-        let overlappingPeriod = periods.last { $0.begin.earliest < to && ($0.end?.at ?? recording.now) > from }
-        guard let period = overlappingPeriod else { return wasReportedLeaderless(at: time) }
+        let cellStart = window.time(of: cell)
+        let cellEnd = cellStart + window.cell
+        let possiblyOverlappingPeriod = periods.last {
+            $0.begin.earliest < cellEnd && ($0.end?.at ?? recording.now) > cellStart
+        }
+        guard let period = possiblyOverlappingPeriod else { return wasReportedLeaderless(at: time) }
         // Polls may leave a long uncertain time at each end of the period. A cell in that time counts as unknown,
         // unless it is close to the part that was observed.
-        let drawnStart = period.from - FailoverTimeline.pollSlack
-        let drawnEnd = max(period.from, period.until) + FailoverTimeline.pollSlack
-        return drawnStart < to && from < drawnEnd ? true : nil
+        let closeFrom = period.from - FailoverTimeline.pollSlack
+        let closeUntil = max(period.from, period.until) + FailoverTimeline.pollSlack
+        let isCloseToObservedPart = closeFrom < cellEnd && cellStart < closeUntil
+        return isCloseToObservedPart ? true : nil
     }
 
     /// Whether the polled answers show the queue without a leader at a time that no event covers; nil if they are
@@ -298,7 +304,8 @@ private struct LeaderlessHistory {
     private func wasReportedLeaderless(at time: Double) -> Bool? {
         let knownSince = recording.knownSince(queue) ?? -.infinity
         guard time >= knownSince else { return nil }
-        // If the last answer named a leader, or there was none, only a loss that no event dates can apply.
+        // Unless the last answer before `time` showed no leader, the queue counts as leaderless only if it has lost its
+        // leader at an unknown time.
         guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
             return isLossUndated
         }
@@ -321,15 +328,18 @@ extension FailoverTimeline.Span {
 extension ClusterLog {
     /// The time range from an incident to its repair, or until now while a node or link is still down. If the repair
     /// comes so late that the confirms from the start of the incident are no longer kept, the range covers only the
-    /// repair.
+    /// repair. In every other case it includes `minimum`.
     fileprivate func course(of incident: Incident, atLeast minimum: ClosedRange<Double>) -> ClosedRange<Double> {
         // A broker that records its own timeline keeps its confirms only briefly, so the range must end by this time.
         let latestEnd = isPolled ? .infinity : incident.at + Incident.repairSpan
         let isRepaired = nodes.allSatisfy { !$0.isAway } && cluster.cutLinks.isEmpty
-        guard isRepaired else { return minimum.lowerBound...max(minimum.upperBound, min(now, latestEnd)) }
+        func minimumExtended(to end: Double) -> ClosedRange<Double> {
+            minimum.lowerBound...max(minimum.upperBound, end)
+        }
+        guard isRepaired else { return minimumExtended(to: min(now, latestEnd)) }
         guard let repair = repair(after: incident) else { return minimum }
         let isRepairLate = repair.upperBound > latestEnd
-        guard isRepairLate else { return minimum.lowerBound...max(minimum.upperBound, repair.upperBound) }
+        guard isRepairLate else { return minimumExtended(to: repair.upperBound) }
         return repair.lowerBound...max(repair.upperBound, repair.lowerBound + FailoverTimeline.leastSpan)
     }
 }

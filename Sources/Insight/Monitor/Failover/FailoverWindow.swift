@@ -11,11 +11,11 @@ package struct FailoverWindow: Hashable, Sendable {
     static let zooms = [10.0, 20, 30, 40, 50, 60, 80] + decade + decade.map { $0 * 10 } + decade.map { $0 * 100 }
     private static let decade = [100.0, 120, 150, 200, 250, 300, 400, 500, 600, 800]
     /// At most this fraction of the window's width shows the time before the incident.
-    private static let shareBefore = 0.3
+    private static let maxLeadingCellShare = 0.3
     /// The minimum time that is shown after an outage, in milliseconds, so that the recovery is visible.
     private static let leastRecovery = 250.0
     /// The fraction of a long outage's duration that is also shown before it, and again after it.
-    private static let leadShare = 0.2
+    private static let outageMarginShare = 0.2
     /// The minimum width of a cell, as a fraction of the usual time between two polls. It is less than 1 because the
     /// nodes are polled five times as often just after a change.
     private static let finestShare = 0.2
@@ -48,11 +48,12 @@ package struct FailoverWindow: Hashable, Sendable {
     /// `precision` is how exact the recorded times are, in milliseconds.
     init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)
-        let spanAfterIncident = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
+        let spanAfterIncident = max(outage * (1 + Self.outageMarginShare), outage + Self.leastRecovery)
         /// How many cells show the time before the incident, if each is `cellWidth` milliseconds wide.
         func cellsBefore(_ cellWidth: Double) -> Int {
-            let leadTime = max(Self.before, outage * Self.leadShare)
-            let maxCells = Int(Double(count) * Self.shareBefore)
+            let minLeadTime = Self.before
+            let leadTime = max(minLeadTime, outage * Self.outageMarginShare)
+            let maxCells = Int(Double(count) * Self.maxLeadingCellShare)
             return max(1, min(Int(leadTime / cellWidth), maxCells))
         }
         // Zoom in as far as possible while the outage and the recovery still fit.
@@ -95,8 +96,11 @@ extension ClusterLog {
         guard start < now else { return nil }
         // A live window ends at the last complete bucket of confirms, just before now. Its last cell should still show
         // the current state.
-        let isLastCell = end + ConfirmTrack.width > now
-        let justBeforeEnd = end - 0.001
+        let bucketDuration = ConfirmTrack.width
+        let isLastCell = end + bucketDuration > now
+        // The end itself belongs to the next cell.
+        let microsecond: Milliseconds = 0.001
+        let justBeforeEnd = end - microsecond
         let time = isLastCell ? now : justBeforeEnd
         if let firstPoll, time < firstPoll { return nil }
         return time

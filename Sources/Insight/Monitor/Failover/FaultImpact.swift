@@ -67,7 +67,8 @@ package struct FaultImpact: Hashable, Sendable {
     }
 
     /// Adds a classic queue to a list if the fault stops its node. Without mirrors it becomes unavailable. With
-    /// mirrors, a synchronised one takes over if its node still serves clients.
+    /// mirrors, a synchronised one takes over if its node still serves clients. If none can, the queue is listed with
+    /// the replicated queues that lose their majority.
     private mutating func classify(classic queue: QueueInfo, _ before: Reach, _ after: Reach) {
         guard let leader = queue.leader ?? queue.node else { return }
         let isStoppedByFault = before.serves(leader) && !after.serves(leader)

@@ -63,7 +63,7 @@ struct LaneHistory {
             if let end = period.end { phases.append((from: end.at, phase: .other)) }
         }
         // A restart that was not observed may have happened at any time between two polls, so mark that time as
-        // unknown.
+        // unknown. Any change to "up" within that time is removed, because it would end the unknown phase too early.
         for restart in log.events where restart.kind == .restarted && restart.node == node.name {
             phases.removeAll { restart.earliest < $0.from && $0.from < restart.at && $0.phase == .other }
             phases += [(restart.earliest, .unknown), (restart.at, .other)]
@@ -111,7 +111,7 @@ struct LaneHistory {
         let extraReports = queue.leaders.filter { report in
             guard let lastChange = changes.last(where: { $0.from <= report.from }) else {
                 // No event precedes this report, so only the report shows who led at that time.
-                return changes.first.map { $0.from > report.from } ?? true
+                return true
             }
             return lastChange.leader != report.leader
         }
@@ -133,13 +133,15 @@ struct LaneHistory {
         if isLossOfLeader { return [(-.infinity, leader(before: firstChange, queue, recording))] }
         // Assume that the first known leader has always led, unless an election or a failed member suggests otherwise.
         // Failures count too, because the broker records no elections of a queue before that queue is watched.
-        let isElected = recording.events.contains {
-            $0.at == firstChange.from && $0.isAbout(queue.id) && $0.kind != .available
-        }
+        let eventsOfChange = recording.events.filter { $0.at == firstChange.from && $0.isAbout(queue.id) }
+        // `.available` only says that the queue can be used again. Any other event is taken as a sign of an election.
+        let suggestsElection = eventsOfChange.contains { $0.kind != .available }
         let hasFailure = recording.events.contains {
             $0.at <= firstChange.from && queue.members.contains($0.node) && $0.isFailure
         }
-        if queue.isReplicated, isElected || hasFailure { return [] }
+        let hasSignOfFailover = suggestsElection || hasFailure
+        let mayHaveHadOtherLeader = queue.isReplicated && hasSignOfFailover
+        if mayHaveHadOtherLeader { return [] }
         return [(-.infinity, firstChange.leader)]
     }
 

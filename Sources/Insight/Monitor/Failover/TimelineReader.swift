@@ -23,9 +23,10 @@ final class TimelineReader: Sendable {
         let seconds = Self.secondsToRequest(since: sinceKept)
         var answer = try await endpoint.timeline(seconds: seconds)
         let previousChoice = lastWanted.withLock { $0 }
-        // While the console shows no timeline, or has not chosen queues yet, leave the watch list alone: another
-        // console may use the list.
-        if let queues, previousChoice != nil || !queues.isEmpty {
+        let hasEverChosenQueues = previousChoice != nil || queues?.isEmpty == false
+        // Another console may use the watch list, so change it only if this one shows a timeline (`queues` is not nil)
+        // and has chosen queues.
+        if let queues, hasEverChosenQueues {
             if let newList = Self.watchList(replacing: answer.watched, wanted: queues, previousChoice: previousChoice) {
                 try await endpoint.watch(newList)
                 answer = try await endpoint.timeline(seconds: seconds)

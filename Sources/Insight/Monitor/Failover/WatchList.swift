@@ -11,7 +11,7 @@ struct WatchList: Hashable, Sendable {
     static let settling = 5
     /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
     /// would be empty.
-    static let silence: Milliseconds = 5_000
+    static let maxTimeWithoutConfirm: Milliseconds = 5_000
     /// Spreads the watched queues over the nodes. A queue on a node that has no watched queue yet is preferred, unless
     /// the busiest unreplicated queue has more than this many times its publish rate.
     private static let spreadFactor = 10.0
@@ -27,13 +27,14 @@ struct WatchList: Hashable, Sendable {
     /// Queues that the user removed: an incident does not bring them back.
     private var removed: Set<QueueID> = []
     /// Queues that the last incident hit: those that are down, then those that lost their leader.
-    private var hit: [QueueID] = []
-    /// The queues in `hit` that were already watched. They stay on the list, so that the end of their outage is seen.
-    private var followed: Set<QueueID> = []
+    private var lastAffected: [QueueID] = []
+    /// The queues in `lastAffected` that were already watched. They stay on the list, so that the end of their outage
+    /// is seen.
+    private var watchedAndAffected: Set<QueueID> = []
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
     /// The automatic choice, which is used if the user has chosen no queues.
-    private var offered: [QueueID] = []
+    private var automaticChoice: [QueueID] = []
     /// Quorum queues that together have a member on every node, so that their statuses cover the whole cluster.
     private var witnesses: [QueueID] = []
     /// The last publish rate above 0 of each queue, per second. A queue whose node is down reports no rate.
@@ -51,24 +52,27 @@ struct WatchList: Hashable, Sendable {
     /// The watched queues, the most important first.
     var queues: [QueueID] {
         let activeWitnesses = chosen == nil ? witnesses : []
-        let incidentQueues = hit.filter { !removed.contains($0) }
-        let candidates = (probed + incidentQueues + (chosen ?? offered) + activeWitnesses).uniqued()
+        let incidentQueues = lastAffected.filter { !removed.contains($0) }
+        let candidates = (probed + incidentQueues + (chosen ?? automaticChoice) + activeWitnesses).uniqued()
         // If there are too many candidates, these keep their places first.
         let protectedQueues =
-            probed + candidates.filter(added.contains) + activeWitnesses + candidates.filter(followed.contains)
+            probed + candidates.filter(added.contains) + activeWitnesses
+            + candidates.filter(watchedAndAffected.contains)
         let admittedQueues = (protectedQueues + candidates).uniqued().prefix(ClusterTimeline.watchedMax)
         return candidates.filter(admittedQueues.contains)
     }
 
     /// Sets the user's choice; nil for the automatic one. It also remembers which queues the user has added to the
     /// current list or removed from it, so that later incidents respect that.
-    mutating func choose(_ queues: [QueueID]?) {
-        let previousQueues = Set(self.queues)
-        let newChoice = Set(queues ?? [])
+    mutating func choose(_ choice: [QueueID]?) {
+        let previousQueues = Set(queues)
+        let newChoice = Set(choice ?? [])
         let newlyAdded = newChoice.subtracting(previousQueues)
         added = added.union(newlyAdded).intersection(newChoice)
-        removed = queues == nil ? [] : removed.union(previousQueues).subtracting(newChoice)
-        chosen = queues
+        let newlyRemoved = previousQueues.subtracting(newChoice)
+        let stillRemoved = removed.subtracting(newChoice)
+        removed = choice == nil ? [] : stillRemoved.union(newlyRemoved)
+        chosen = choice
     }
 
     /// Takes over the queues that another console has chosen, when the endpoint cannot watch the queues of both
@@ -76,7 +80,8 @@ struct WatchList: Hashable, Sendable {
     /// changed.
     mutating func adopt(queuesOf others: [QueueID]) -> Bool {
         let previousQueues = queues
-        offered = others
+        automaticChoice = others
+        // Witnesses would take places from the adopted queues.
         witnesses = []
         if let previousChoice = chosen {
             let adoptedQueues = others.filter { !removed.contains($0) }
@@ -102,22 +107,24 @@ struct WatchList: Hashable, Sendable {
         }
         let affectedIDs = Set(affectedQueues.map(\.id))
         // A queue may still be listed as down for a while after its node is back. That is not a new incident.
-        let isEarlierIncident = down.isEmpty && affectedIDs.isSubset(of: hit)
+        let isEarlierIncident = down.isEmpty && affectedIDs.isSubset(of: lastAffected)
         if affectedIDs.isEmpty || isEarlierIncident { return }
-        followed = affectedIDs.intersection(queues)
+        watchedAndAffected = affectedIDs.intersection(queues)
         affectedQueues.sort { $0.id < $1.id }
-        // Stopped queues come first, because the remaining queues are replicated and only need to elect a new leader.
+        // A queue without replicas stops with its node, even if it is not yet listed as down. Stopped queues come
+        // first, because the others only need to elect a new leader.
         func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
-        hit = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
+        lastAffected = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
     }
 
     /// Marks the watched queues that get publishes but never confirm them, so that other queues can take their places.
     mutating func findSilentQueues(in recording: ClusterLog) {
         for queue in recording.queues {
             guard let track = queue.track else { continue }
+            let hasHadPublishes = rates[queue.id] != nil
             if track.lastConfirm != nil {
                 silent.remove(queue.id)
-            } else if rates[queue.id] != nil, track.end - track.start >= Self.silence {
+            } else if hasHadPublishes, track.end - track.start >= Self.maxTimeWithoutConfirm {
                 silent.insert(queue.id)
             }
         }
@@ -140,8 +147,8 @@ struct WatchList: Hashable, Sendable {
     private mutating func forgetQueues(notIn listedIDs: Set<QueueID>, isCompleteList: Bool) {
         if isCompleteList {
             chosen?.removeAll { !listedIDs.contains($0) }
-            offered.removeAll { !listedIDs.contains($0) }
-            hit.removeAll { !listedIDs.contains($0) }
+            automaticChoice.removeAll { !listedIDs.contains($0) }
+            lastAffected.removeAll { !listedIDs.contains($0) }
         }
         if isCompleteList || rememberedCount > Self.maxRemembered {
             let relevantIDs = isCompleteList ? listedIDs : listedIDs.union(queues)
@@ -151,36 +158,39 @@ struct WatchList: Hashable, Sendable {
         }
     }
 
-    /// Updates `offered`: keeps the queues that are still worth watching, and fills the free places with the best of
-    /// the other candidates.
+    /// Updates `automaticChoice`: keeps the queues that are still worth watching, and fills the free places with the
+    /// best of the other candidates.
     private mutating func updateAutomaticChoice(among candidates: [QueueInfo], listedIDs: Set<QueueID>) {
         for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
-        let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
+        let isAmongFirstLists = listsWithTraffic < Self.settling
+        let isSettling = isAmongFirstLists && candidates.contains { $0.traffic > 0 }
         if isSettling { listsWithTraffic += 1 }
         func isUseful(_ id: QueueID) -> Bool { rates[id] != nil && !silent.contains(id) }
         let hasBetterCandidate = candidates.contains {
-            $0.traffic > 0 && !silent.contains($0.id) && !offered.contains($0.id)
+            $0.traffic > 0 && !silent.contains($0.id) && !automaticChoice.contains($0.id)
         }
-        let keptIDs = offered.filter { id in
+        let keptIDs = automaticChoice.filter { id in
             // A queue that is missing from a partial list cannot be judged, so it stays.
             guard listedIDs.contains(id) else { return true }
             // Choose again while the first rates arrive, because until then no queue appears to have traffic.
             if isSettling { return false }
-            return !hasBetterCandidate || isUseful(id)
+            let shouldBeReplaced = hasBetterCandidate && !isUseful(id)
+            return !shouldBeReplaced
         }
         guard keptIDs.count < places else { return }
         let newChoice = keptIDs + bestQueues(candidates, beside: keptIDs)
         // Ignore a mere change of order, so that the rows do not move.
-        if Set(newChoice) != Set(offered) { offered = newChoice }
+        if Set(newChoice) != Set(automaticChoice) { automaticChoice = newChoice }
     }
 
     /// Chooses quorum queues that together have a member on every node, preferring queues that are watched anyway. A
     /// partial list is used only if it contains all queues that were chosen before.
     private mutating func chooseWitnesses(among listed: [QueueInfo], isCompleteList: Bool) {
-        let quorumQueues = listed.filter { $0.type == .quorum && ($0.members?.count ?? 0) > 1 }
+        func hasSeveralMembers(_ queue: QueueInfo) -> Bool { (queue.members?.count ?? 0) > 1 }
+        let quorumQueues = listed.filter { $0.type == .quorum && hasSeveralMembers($0) }
         guard isCompleteList || witnesses.allSatisfy({ id in quorumQueues.contains { $0.id == id } }) else { return }
-        let watchedQueues = quorumQueues.filter { offered.contains($0.id) }
-        let otherQueues = quorumQueues.filter { !offered.contains($0.id) }
+        let watchedQueues = quorumQueues.filter { automaticChoice.contains($0.id) }
+        let otherQueues = quorumQueues.filter { !automaticChoice.contains($0.id) }
         let watchedWitnesses = watchedQueues.covering { $0.members ?? [] }
         let coveredNodes = watchedWitnesses.flatMap { $0.members ?? [] }
         let extraWitnesses = otherQueues.covering({ $0.members ?? [] }, beside: coveredNodes)
@@ -194,11 +204,13 @@ struct WatchList: Hashable, Sendable {
         let replicated = rankedQueues.filter(\.isReplicated)
         let unreplicated = rankedQueues.filter { !$0.isReplicated }
         let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
+        let hasBusyUnreplicated = topUnreplicatedRate > 0
         let keepsUnreplicated = candidates.contains { !$0.isReplicated && keptIDs.contains($0.id) }
 
         // First take the replicated queues that get confirms.
         var freePlaces = places - keptIDs.count
-        let placesForUnreplicated = topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0
+        let needsUnreplicated = hasBusyUnreplicated && !keepsUnreplicated
+        let placesForUnreplicated = needsUnreplicated ? 1 : 0
         let confirmingQueues = replicated.filter { !silent.contains($0.id) }
         let pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
         freePlaces -= pickedQueues.count
@@ -240,8 +252,8 @@ struct WatchList: Hashable, Sendable {
         let isLeftSilent = silent.contains(left.id)
         if isLeftSilent != silent.contains(right.id) { return !isLeftSilent }
         if rate(left) != rate(right) { return rate(left) > rate(right) }
-        let isLeftOffered = offered.contains(left.id)
-        if isLeftOffered != offered.contains(right.id) { return isLeftOffered }
+        let isLeftWatched = automaticChoice.contains(left.id)
+        if isLeftWatched != automaticChoice.contains(right.id) { return isLeftWatched }
         return left.id < right.id
     }
 }

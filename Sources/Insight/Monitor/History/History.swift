@@ -204,18 +204,21 @@ private struct QueueHistory: Sendable {
         add(point, of: sample, at: time, mayReplaceLast: true)
     }
 
-    /// Adds the broker's own counts of ready messages from the last minute, but only those older than every point here.
+    /// Adds the broker's own counts of ready messages from the last minute, but only those that are more than one step
+    /// older than every point here.
     ///
     /// - Parameter pastReady: Samples that are ``KeptCounters/step`` seconds apart, newest first.
     mutating func record(pastReady: [Int], at now: Duration) {
         guard let oldestPoint = points.first else { return }
         let step = Duration.seconds(KeptCounters.step)
-        let samplesPerTrend = Int(Backlog.period) / KeptCounters.step + 1
-        let pastPoints = pastReady.prefix(samplesPerTrend).enumerated().map { index, ready in
+        let stepsPerTrend = Int(Backlog.period) / KeptCounters.step
+        // There is one more sample than there are steps between them.
+        let pastPoints = pastReady.prefix(stepsPerTrend + 1).enumerated().map { index, ready in
             // The broker's newest sample is between zero and one step old, so assume that it is half a step old.
             var point = QueuePoint(QueueInfo(vhost: "", name: ""), at: now - step * index - step / 2)
             point.ready = Double(ready)
             point.hasOnlyCounts = true
+            // These samples say nothing about acks, so they must not lengthen the time without one.
             point.lastAckTime = oldestPoint.time
             return point
         }
@@ -236,6 +239,7 @@ private struct QueueHistory: Sendable {
         }
         lastSeen = time
         let ready = queue.messagesReady ?? 0
+        // The delayed retries and pending dead letters that a quorum queue keeps back are not tracked here.
         headroom =
             ready == 0
             ? nil : Headroom(QueueRules(queue), ready: ready, keptBack: 0, readyBytes: queue.messageBytesReady)

@@ -82,6 +82,7 @@ extension Ring<QueuePoint> {
         return lazy.map { $0.lastAckTime ?? $0.time }.min()
     }
 
+    /// Appends a point, and stores the ring's ``lastAckTime`` in it, so that this time outlives the older points.
     mutating func record(_ point: QueuePoint) {
         var point = point
         point.lastAckTime = lastAckTime

@@ -24,6 +24,7 @@ extension MessageStats {
                 continue
             }
             if span < Self.shortestSpan {
+                // The samples are too close together for a reliable rate, so keep the previous one.
                 self[keyPath: path]?.rate = earlierCounter.rate
             } else if counter.value >= earlierCounter.value {
                 // Subtract as floating point, because the difference of two arbitrary counters may overflow an integer.

@@ -60,29 +60,29 @@ extension TrackedObject {
 extension History {
     /// Adds a sample of each of these exchanges, and forgets the other exchanges.
     package mutating func record(exchanges: [ExchangeInfo], at time: Duration) {
-        record(exchanges, as: { .exchange($0.id) }, { TrackedObject.point($0, at: time) }) {
-            if case .exchange = $0 { true } else { false }
-        }
+        func sample(_ exchange: ExchangeInfo) -> ObjectPoint { TrackedObject.point(exchange, at: time) }
+        func isExchange(_ object: TrackedObject) -> Bool { if case .exchange = object { true } else { false } }
+        record(exchanges, as: { .exchange($0.id) }, sample, isKind: isExchange)
     }
 
     /// Adds a sample of each of these connections, and forgets the other connections.
     package mutating func record(connections: [ConnectionInfo], at time: Duration) {
-        record(connections, as: { .connection($0.name) }, { TrackedObject.point($0, at: time) }) {
-            if case .connection = $0 { true } else { false }
-        }
+        func sample(_ connection: ConnectionInfo) -> ObjectPoint { TrackedObject.point(connection, at: time) }
+        func isConnection(_ object: TrackedObject) -> Bool { if case .connection = object { true } else { false } }
+        record(connections, as: { .connection($0.name) }, sample, isKind: isConnection)
     }
 
     /// Adds a sample of each of these channels, and forgets the other channels.
     package mutating func record(channels: [ChannelInfo], at time: Duration) {
-        record(channels, as: { .channel($0.name) }, { TrackedObject.point($0, at: time) }) {
-            if case .channel = $0 { true } else { false }
-        }
+        func sample(_ channel: ChannelInfo) -> ObjectPoint { TrackedObject.point(channel, at: time) }
+        func isChannel(_ object: TrackedObject) -> Bool { if case .channel = object { true } else { false } }
+        record(channels, as: { .channel($0.name) }, sample, isKind: isChannel)
     }
 
     /// Adds a sample of each of these nodes, and forgets the other nodes.
     mutating func record(nodes: [NodeInfo], at time: Duration) {
-        record(nodes, as: { .node($0.name) }, { TrackedObject.point($0, at: time) }) {
-            if case .node = $0 { true } else { false }
-        }
+        func sample(_ node: NodeInfo) -> ObjectPoint { TrackedObject.point(node, at: time) }
+        func isNode(_ object: TrackedObject) -> Bool { if case .node = object { true } else { false } }
+        record(nodes, as: { .node($0.name) }, sample, isKind: isNode)
     }
 }

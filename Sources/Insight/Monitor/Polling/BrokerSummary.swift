@@ -56,8 +56,9 @@ package struct BrokerSummaryReader: Sendable {
     package func pause(after result: Result<BrokerSummary, EndpointError>) -> Duration {
         switch result {
         case .success:
-            min(max(Self.interval, replyTime * PollingLimits.listCostFactor), PollingLimits.maxInterval)
-        case .failure(let error): error.isUnanswered ? Self.interval : PollingLimits.refusedRetry
+            let pauseToSpareBroker = replyTime * PollingLimits.listCostFactor
+            return min(max(Self.interval, pauseToSpareBroker), PollingLimits.maxInterval)
+        case .failure(let error): return error.isUnanswered ? Self.interval : PollingLimits.refusedRetry
         }
     }
 
@@ -65,9 +66,9 @@ package struct BrokerSummaryReader: Sendable {
         let capabilities = try await endpoint.capabilities()
         let start = ContinuousClock.now
         defer { replyTime = .now - start }
-        let overview = history.record(try await endpoint.overview(), at: origin.duration(to: .now))
+        let overviewWithRates = history.record(try await endpoint.overview(), at: origin.duration(to: .now))
         var summary = BrokerSummary(
-            endpoint: endpoint.address, capabilities: capabilities, overview: overview, nodes: nil)
+            endpoint: endpoint.address, capabilities: capabilities, overview: overviewWithRates, nodes: nil)
         do throws(EndpointError) {
             summary.nodes = try await endpoint.nodes()
         } catch .forbidden {

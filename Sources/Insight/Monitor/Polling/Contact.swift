@@ -48,6 +48,8 @@ struct Contact: Sendable {
     /// Switches to the endpoint at index `other`, so that its capabilities are requested next. It may be the current
     /// endpoint, for example after an upgrade.
     mutating func switchEndpoint(to other: Int) {
+        // Reconnecting to the same endpoint serves to read its real capabilities. After a switch to another one, the
+        // provisional capabilities may stay in use while lists hang.
         if other == endpoint { hasProvisionalCapabilities = false }
         endpoint = other
         isConnected = false
@@ -67,7 +69,7 @@ struct Contact: Sendable {
         case (.overview, .server) where endpointCount == 1: false
         case (.overview, _): error.isUnanswered
         // A closed connection alone is not enough, because a proxy may cut off one long list and let the others
-        // through.
+        // through. That explanation does not apply while the long lists are suspended.
         case (_, .unreachable(_, .connectionClosed, _)): precautions.suspendsLists
         case (_, .unreachable): true
         default: false
@@ -81,6 +83,7 @@ struct Contact: Sendable {
         self.error = error
         endpoint = (endpoint + 1) % endpointCount
         isConnected = false
+        // The status is `connecting` while some endpoint has not failed yet.
         return switch status {
         case .refused?: PollingLimits.refusedRetry
         case .unreachable?: max(interval, PollingLimits.minRetry)

@@ -58,8 +58,9 @@ struct Demand: Equatable, Sendable {
             needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
         }
         if broker.counting != .off { needs += rowNeeds(broker) }
-        // Fill an open chart once with the broker's past samples, except while its statistics may count a queue twice.
-        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
+        // Fill an open chart once with the broker's past samples, unless polling is paused or they may be wrong.
+        let mayCountQueueTwice = broker.precautions.recounts
+        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !mayCountQueueTwice {
             needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
         }
         return needs
@@ -95,6 +96,7 @@ struct Demand: Equatable, Sendable {
         switch resource {
         // Poll these even while hidden, because a failover report needs data from before the failure.
         case .queues, .vhosts, .faults, .timeline: true
+        // Once shown, the channels stay polled, so that the chart of unconfirmed publishes has no gaps.
         case .channels: hasShownChannels
         default: isOnScreen(resource)
         }
@@ -126,10 +128,11 @@ struct Demand: Equatable, Sendable {
         case .declared(let key): return .declared(key, vhost: vhost)
         case .timeline:
             // Another console may share a remote broker's list of watched queues, so change that list only while this
-            // console shows the timeline.
+            // console follows failovers closely.
             return .timeline(watching: followsFailover(broker) ? broker.watched : nil)
         case .leadership:
-            return broker.watched.isEmpty || broker.precautions.hasLeaders ? nil : .leadership(broker.watched)
+            let areLeadersKnownFromNodes = broker.precautions.hasLeaders
+            return broker.watched.isEmpty || areLeadersKnownFromNodes ? nil : .leadership(broker.watched)
         }
     }
 
@@ -157,10 +160,11 @@ struct Demand: Equatable, Sendable {
     /// their own view is open.
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
         let statisticsPace = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
-        let paceOfLists = Pace(interval: listPace(broker).interval)
+        // A small answer is cheap, so this takes only the interval of a list, and not its cost factor.
+        let slowPace = Pace(interval: listPace(broker).interval)
         switch resource {
-        case .overview, .nodes: return visible.contains(resource) ? statisticsPace : paceOfLists
-        case .queue: return opened == nil ? paceOfLists : statisticsPace
+        case .overview, .nodes: return visible.contains(resource) ? statisticsPace : slowPace
+        case .queue: return opened == nil ? slowPace : statisticsPace
         case .vhosts, .faults: return statisticsPace
         case .detail: return opened?.needsList == true ? listPace(broker) : statisticsPace
         case .queues where broker.counting == .management:

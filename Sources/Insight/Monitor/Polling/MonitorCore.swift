@@ -69,8 +69,9 @@ struct MonitorCore: Sendable {
         store.state.interval = demand.interval
     }
 
-    /// Processes one event. It updates the state, plans the next questions and requests, and decides whether the state
-    /// should be published now. While the monitor rests, it sends nothing and sets no wake-up.
+    /// Processes one event. It updates the state, plans the next requests to the endpoint and questions to single
+    /// nodes, and decides whether the state should be published now. While the monitor rests, it sends nothing and sets
+    /// no wake-up.
     mutating func apply(_ event: Event, at now: Duration) -> Output {
         let previousHeadline = headline
         store.state.time = now
@@ -91,7 +92,7 @@ struct MonitorCore: Sendable {
         if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {
             reconcileState(at: now)
             output.publishes = true
-            // The diagnosis may have new questions.
+            // The diagnosis has just run, and may need further requests.
             output.requests += dispatch(at: now)
         }
         if !demand.isResting { output.wakeAt = nextWake(after: now, plan) }
@@ -100,9 +101,9 @@ struct MonitorCore: Sendable {
 
     /// The earliest time at which any part of the monitor has something to do.
     private func nextWake(after now: Duration, _ plan: ClusterWatch.Plan) -> Duration? {
-        let lateAt = cluster.lateTime(contact, scheduler).flatMap { $0 > now ? $0 : nil }
-        let deadlines = [scheduler.nextWake(after: now), plan.wakeAt, lateAt, publisher.deadline].compactMap { $0 }
-        return (deadlines + reviewTimes).min()
+        let upcomingLateTime = cluster.lateTime(contact, scheduler).flatMap { $0 > now ? $0 : nil }
+        let deadlines = [scheduler.nextWake(after: now), plan.wakeAt, upcomingLateTime, publisher.deadline]
+        return (deadlines.compactMap { $0 } + reviewTimes).min()
     }
 
     /// The part of the state whose changes must be shown at once: the nodes, the newest event and the connection
@@ -135,9 +136,8 @@ struct MonitorCore: Sendable {
             }
         case .probed(let reading):
             // Refresh when the probe's queues change, because their leaders are read from the queue list.
-            if reading.queues.count != store.state.probe?.queues.count || reading.hasEnded {
-                execute(.refresh, at: now)
-            }
+            let mayQueuesHaveChanged = reading.queues.count != store.state.probe?.queues.count || reading.hasEnded
+            if mayQueuesHaveChanged { execute(.refresh, at: now) }
             store.state.probe = reading
             cluster.watchQueues(of: reading)
             publisher.noteUrgent(at: now)
@@ -151,7 +151,7 @@ struct MonitorCore: Sendable {
         case .refresh: refresh(at: now)
         case .list(let request) where request.vhost.exact != demand.page.vhost.exact:
             for query in store.leaveVhost() { scheduler.restart(query, at: now) }
-            basis = nil
+            invalidateListNeeds()
         case .select(let queue) where queue != demand.selected:
             store.state.queue = Sample()
             if let queue { scheduler.restart(.queue(queue), at: now) }
@@ -195,7 +195,8 @@ struct MonitorCore: Sendable {
             guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
             receive(answer, to: request, at: now)
             // Most answers about a single client are not urgent, so they are published with the next refresh.
-            if case .object = query, survey?.needsEvaluation == false { return }
+            let canDiagnosisWait = survey?.needsEvaluation == false
+            if case .object = query, canDiagnosisWait { return }
             publisher.noteAnswer(to: request.need, isFirst: isFirst, at: now)
         case .failure(let error):
             guard let request = scheduler.finish(id, error: error, replyTimes: replyTimes, at: now) else { return }
@@ -206,12 +207,14 @@ struct MonitorCore: Sendable {
 
     /// Passes an answer to each part of the monitor: the cluster watch, the store and the diagnosis.
     private mutating func receive(_ answer: Answer, to request: Scheduler.Request, at now: Duration) {
+        let isPolled = request.need.pace != nil
         switch answer {
         case .capabilities(let broker): contact.connect(to: broker)
+        // Single queues reach the cluster watch later, in `reconcileState`, with the time of the oldest request.
         case .queue: queuesAskedAt = min(queuesAskedAt ?? now, request.sentAt)
-        // Clear `basis` to recompute the needs, because a list's pace depends on whether the broker provides that list.
-        case .absent: basis = nil
-        case .readings where request.need.pace != nil: basis = nil
+        // The pace of a polled list depends on whether the broker provides that list, which these answers show.
+        case .absent: invalidateListNeeds()
+        case .readings where isPolled: invalidateListNeeds()
         default: break
         }
         cluster.receive(answer, askedAt: request.sentAt, contact, &store.state, at: now)
@@ -229,7 +232,8 @@ struct MonitorCore: Sendable {
         if contact.isLost(by: error, of: query, cluster.precautions) {
             return giveUpEndpoint(after: error, at: now)
         }
-        // One slow list does not prove that the broker is in trouble, so request the overview to find out.
+        // One slow list does not prove that the broker is in trouble, so request the overview to find out, unless
+        // that is failing too.
         if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
             scheduler.refresh(at: now) { need, _ in need.query == .overview }
         }
@@ -271,6 +275,7 @@ struct MonitorCore: Sendable {
     private mutating func updateNeeds(at now: Duration) {
         if let capabilities = contact.broker { updateListNeeds(for: capabilities, at: now) }
         var needs = listNeeds
+        // With the priority `nodes`, the request waits for no request of another priority.
         if !contact.isConnected { needs.append(Need(query: .capabilities, priority: .nodes, pace: nil)) }
         if !demand.isPaused {
             let objectNeeds = survey?.objectNeeds(
@@ -279,6 +284,9 @@ struct MonitorCore: Sendable {
         }
         scheduler.setNeeds(needs, remembering: store.sources.values, at: now)
     }
+
+    /// Makes the next `updateListNeeds` recompute the needs, even if their inputs are the same.
+    private mutating func invalidateListNeeds() { basis = nil }
 
     /// Recomputes the lists that the panels and the diagnosis need, if their ``Basis`` has changed.
     private mutating func updateListNeeds(for capabilities: EndpointCapabilities, at now: Duration) {
@@ -290,7 +298,8 @@ struct MonitorCore: Sendable {
         let newBasis = Basis(
             demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
             listsInDoubt: survey?.listsInDoubt ?? [])
-        let previousBasis = exchange(&basis, with: newBasis)
+        let previousBasis = basis
+        basis = newBasis
         guard newBasis != previousBasis else { return }
         listNeeds = demand.needs(broker)
         store.setSources(from: listNeeds, shared: broker.shared, demand)
@@ -300,7 +309,8 @@ struct MonitorCore: Sendable {
 
     // MARK: The state
 
-    /// Copies the cluster watch's findings into the state, together with how often the leaders are being polled.
+    /// Copies the cluster watch's findings into the state, together with whether polling is paused and how often the
+    /// leaders are being polled.
     private mutating func writeCluster(at now: Duration) {
         let interval = basis.map { basis in
             scheduler.interval(of: .leadership(cluster.watched), at: demand.pace(of: .leadership, basis.broker))

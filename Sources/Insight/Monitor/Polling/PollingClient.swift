@@ -117,6 +117,7 @@ package final class PollingClient: Sendable {
                     endpoint: endpoints[index], timeline: timelineReaders[index],
                     sinceTimeline: core.cluster.timelineAskedAt.map { now - $0 },
                     recounts: core.cluster.precautions.recounts)
+                // Requests go to the endpoint in use, whereas each question names the endpoint that it is for.
                 for request in output.requests { group.addTask { await self.send(request, call) } }
                 for question in output.questions {
                     group.addTask { [endpoints, inbox] in

@@ -3,7 +3,7 @@
 struct Publisher: Sendable {
     /// Answers for the screen that arrive within this time after a command are published at once, because the user is
     /// waiting for them.
-    private static let commandTime: Duration = .seconds(1)
+    private static let urgentTimeAfterCommand: Duration = .seconds(1)
     /// The shortest and the longest time for which an answer is held back, so that other answers can be published with
     /// it. A query's first answer gets the shortest delay, and any answer to a background query gets the longest.
     private static let gatheringTimes = Duration.milliseconds(250)...Duration.seconds(1)
@@ -16,22 +16,24 @@ struct Publisher: Sendable {
     /// The latest time at which the pending changes must be published; nil if there are none.
     private(set) var deadline: Duration?
     private var publishedAt = Duration.zero
-    private var commandAt = Duration.zero
+    private var lastCommandAt = Duration.zero
 
     /// Records a change that must be published at once.
     mutating func noteUrgent(at now: Duration) { deadline = now }
 
     /// Records a command from the user, whose effect is published at once.
     mutating func noteCommand(at now: Duration) {
-        commandAt = now
+        lastCommandAt = now
         noteUrgent(at: now)
     }
 
-    /// Records an answer, and sets the deadline for publishing it. An earlier deadline is kept.
+    /// Records an answer, and sets the deadline for publishing it. An earlier deadline is kept. An answer that the user
+    /// is waiting for is published at once.
     ///
     /// - Parameter isFirst: Whether the query has had no answer before.
     mutating func noteAnswer(to need: Need, isFirst: Bool, at now: Duration) {
-        let isUserWaiting = need.priority <= .screen && now - commandAt <= Self.commandTime
+        let isForScreen = need.priority == .nodes || need.priority == .screen
+        let isUserWaiting = isForScreen && now - lastCommandAt <= Self.urgentTimeAfterCommand
         if isUserWaiting { return noteUrgent(at: now) }
         let answerDeadline = now + Self.gatheringTime(for: need, isFirst: isFirst)
         deadline = min(deadline ?? answerDeadline, answerDeadline)

@@ -77,11 +77,12 @@ extension Query {
     /// Sends the query, in one request or in several.
     func ask(_ call: Call) async throws(EndpointError) -> Answer {
         let endpoint = call.endpoint
+        let shouldRecount = call.recounts
         switch self {
         case .capabilities: return .capabilities(try await endpoint.capabilities())
         case .overview:
             let overview = try await endpoint.overview()
-            return .overview(call.recounts ? try await overview.recounted(at: endpoint) : overview)
+            return .overview(shouldRecount ? try await overview.recounted(at: endpoint) : overview)
         case .nodes: return .nodes(try await endpoint.nodes())
         case .vhosts: return .vhosts(try await endpoint.vhosts().sorted { $0.name < $1.name })
         case .faults:
@@ -91,13 +92,13 @@ extension Query {
             return .faults(try await injector.faults())
         case .queues(let request):
             let page = try await endpoint.queues(request)
-            return .queues(call.recounts ? try await page.recounted(request, at: endpoint) : page)
+            return .queues(shouldRecount ? try await page.recounted(request, at: endpoint) : page)
         case .counts(let vhost):
             let census = try await (endpoint as? any QueueCounting)?.census(vhost: vhost)
             return .counts(census.map(CountedQueues.init))
         case .queue(let id):
             var queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-            if call.recounts, queue.type == .quorum {
+            if shouldRecount, queue.type == .quorum {
                 queue.recount(by: try await endpoint.listedQueue(id, withStatistics: false))
             }
             return .queue(queue)
@@ -155,7 +156,9 @@ extension Page<QueueInfo> {
         var plainRequest = request
         plainRequest.withStatistics = false
         var page = self
-        let plainQueues = Dictionary(try await endpoint.queues(plainRequest).items.map { ($0.id, $0) }) { $1 }
+        let plainPage = try await endpoint.queues(plainRequest)
+        let plainQueues = Dictionary(plainPage.items.map { ($0.id, $0) }) { _, last in last }
+        // `recount` leaves queues of other types as they are.
         for (index, queue) in items.enumerated() { page.items[index].recount(by: plainQueues[queue.id]) }
         return page
     }

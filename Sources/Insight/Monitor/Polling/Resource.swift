@@ -38,7 +38,7 @@ package enum Resource: Hashable, Sendable {
         case .faults: broker.injectsFaults
         case .timeline: broker.recordsTimeline
         // A broker's own timeline already names the leaders, so ask such a broker only if it also reports the status of
-        // a queue's members.
+        // a queue's members, which `changesReplicas` implies.
         case .leadership: broker.changesReplicas || !broker.recordsTimeline
         case .declared(let key): key.isSupported(broker)
         default: true

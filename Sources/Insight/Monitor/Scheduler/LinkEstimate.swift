@@ -6,7 +6,7 @@ struct LinkEstimate: Sendable {
     static let concurrencyRange = 2...8
     /// A reply counts as slow if it takes more than this many times as long as the quickest one. A reply that was
     /// queued behind one other request would take twice as long.
-    private static let slowdown = 1.7
+    private static let slowReplyFactor = 1.7
     /// The number of replies to overlapping requests that are collected before the concurrency is adjusted.
     private static let repliesPerDecision = 6
     /// The concurrency is raised only if at most this many out of `repliesPerDecision` replies are slow.
@@ -39,12 +39,13 @@ struct LinkEstimate: Sendable {
         guard !wasAlone else { return }
         overlappingTimes.append(replyTime)
         guard overlappingTimes.count == Self.repliesPerDecision else { return }
-        let slowCount = overlappingTimes.count { $0 > roundTrip * Self.slowdown }
+        let slowCount = overlappingTimes.count { $0 > roundTrip * Self.slowReplyFactor }
+        let isAtLeastHalfSlow = slowCount * 2 >= Self.repliesPerDecision
         overlappingTimes = []
         if slowCount <= Self.toleratedSlowReplies {
             isBusy = false
             concurrency = min(concurrency * 2, Self.concurrencyRange.upperBound)
-        } else if slowCount * 2 >= Self.repliesPerDecision {
+        } else if isAtLeastHalfSlow {
             slowDown()
         }
     }

@@ -123,6 +123,7 @@ struct Scheduler: Sendable {
         guard throttledUntil <= now else { return [] }
         let dueNeeds = needs.compactMap { need -> (need: Need, deadline: Duration)? in
             guard let dueAt = slots[need.query]?.dueAt, dueAt <= now, isAllowed(need.query) else { return nil }
+            // A less urgent need gets a later deadline, so it goes first only if it has waited long enough.
             return (need, dueAt + need.priority.delay)
         }
         var requests: [Request] = []
@@ -153,13 +154,15 @@ struct Scheduler: Sendable {
         // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         // One request for the nodes and one for the screen may always be in flight, whatever the limits.
-        let isUrgent = need.priority <= .screen
+        let isUrgent = need.priority == .nodes || need.priority == .screen
         if isUrgent, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
         // `others` counts the requests that were sent outside the scheduler. They may be stuck on a silent node, so
         // they are ignored once this query has been overdue for `hangingTime`.
         let overdueFor = now - (self[need.query].dueAt ?? now)
         let otherRequests = overdueFor < Self.hangingTime ? others : 0
-        guard inFlight.count + otherRequests < LinkEstimate.concurrencyRange.upperBound else { return false }
+        // The hard limit counts every request in flight, whereas the link's limit leaves out those that hang.
+        let hardLimit = LinkEstimate.concurrencyRange.upperBound
+        guard inFlight.count + otherRequests < hardLimit else { return false }
         let activeRequests = inFlight.count { now < hangsAt($0) }
         return activeRequests < link.concurrency
     }
@@ -192,8 +195,9 @@ struct Scheduler: Sendable {
             if let error {
                 slot.failures += 1
                 slot.notBefore = now + Self.pause(after: error, elapsed: elapsed)
-                // Count the elapsed time as cost, because the broker did the work even though the request failed.
-                if !error.isTemporary { slot.replyTimes = [elapsed] }
+                // If the failure is the broker's final answer, the broker did the work, so count the time as cost.
+                let isFinalAnswer = !error.isTemporary
+                if isFinalAnswer { slot.replyTimes = [elapsed] }
             } else {
                 slot.failures = 0
                 slot.answeredAt = now
@@ -211,7 +215,7 @@ struct Scheduler: Sendable {
     private mutating func updateLink(
         after request: Request, error: EndpointError?, replyTimes: [Duration], at now: Duration
     ) {
-        let previousDistance = link.distance
+        let previousLatency = link.distance
         for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
         if case .timedOut? = error { link.slowDown() }
         if case .throttled(let wait)? = error {
@@ -219,7 +223,7 @@ struct Scheduler: Sendable {
             throttledUntil = max(throttledUntil, now + pause)
         }
         // The intervals depend on the cost of each query, which is its reply time without the network latency.
-        if link.distance != previousDistance { rescheduleAll() }
+        if link.distance != previousLatency { rescheduleAll() }
     }
 
     /// The minimum wait before a failed query is sent again. A broker that did not answer is left alone for as long as

@@ -14,7 +14,7 @@ struct CountedList: Sendable {
     private(set) var counted: CountedQueues?
     private var countedAt: Duration = .zero
     /// The indices of the entries that pass the last filter; nil after the entries have changed.
-    private var passing: [Int]?
+    private var cachedPassingIndices: [Int]?
     private var page = Page<QueueCounts.Entry>(whole: [])
     private var details: [QueueID: Details] = [:]
 
@@ -22,7 +22,7 @@ struct CountedList: Sendable {
     mutating func store(_ counts: CountedQueues, at now: Duration) {
         counted = counts
         countedAt = now
-        passing = nil
+        cachedPassingIndices = nil
         // order-free: a filter.
         details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
     }
@@ -31,7 +31,7 @@ struct CountedList: Sendable {
     /// `counted`. The result is cached until the filter or the entries change.
     private mutating func indicesPassing(_ filter: QueueFilter?, among entries: [QueueCounts.Entry]) -> [Int] {
         let isSameFilter = counted?.filter.exact == (filter?.text ?? "").exact
-        if let passing, isSameFilter { return passing }
+        if let cachedPassingIndices, isSameFilter { return cachedPassingIndices }
         var indices = Array(entries.indices)
         var budget = Pattern.Budget()
         counted?.filter = filter?.text ?? ""
@@ -51,7 +51,7 @@ struct CountedList: Sendable {
         }
         counted?.ready = indices.reduce(0) { $0 + (entries[$1].ready ?? 0) }
         counted?.unacknowledged = indices.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
-        passing = indices
+        cachedPassingIndices = indices
         return indices
     }
 
@@ -67,27 +67,28 @@ struct CountedList: Sendable {
         let pageRange = Page<Int>.range(of: pageNumber, pageSize: request.pageSize, among: count)
         // Sorts `indices` as far as the end of the page. It gives the same order as `QueueSortKey` at a tenth of the
         // cost, because the entries are already sorted by id and so ties need no comparison of ids.
-        @inline(__always) func sort(by value: (_ index: Int) -> (some Comparable)?) {
+        @inline(__always) func sortIndices(by value: (_ index: Int) -> (some Comparable)?) {
             let isDescending = request.descending
             indices = indices.least(pageRange.upperBound, key: value) {
                 QueueSortKey.isBefore($0, $1, isDescending) == true
             }
         }
         switch request.sort {
-        case .messages: sort { entries[$0].messages }
-        case .messagesReady: sort { entries[$0].ready }
-        case .messagesUnacknowledged: sort { entries[$0].unacknowledged }
-        case .consumers: sort { entries[$0].consumers }
-        case .type: sort { entries[$0].type?.rawValue }
-        case .node: sort { entries[$0].node }
-        case .vhost: sort { entries[$0].id.vhost }
+        case .messages: sortIndices { entries[$0].messages }
+        case .messagesReady: sortIndices { entries[$0].ready }
+        case .messagesUnacknowledged: sortIndices { entries[$0].unacknowledged }
+        case .consumers: sortIndices { entries[$0].consumers }
+        case .type: sortIndices { entries[$0].type?.rawValue }
+        case .node: sortIndices { entries[$0].node }
+        case .vhost: sortIndices { entries[$0].id.vhost }
         default:
+            // The entries are sorted by vhost first, so it is enough to compare the two ends.
             let areAllInOneVhost = entries.first?.id.vhost.exact == entries.last?.id.vhost.exact
             if areAllInOneVhost {
                 // The order by id is then already the order by name.
                 if request.descending { indices.reverse() }
             } else {
-                sort { entries[$0].id.name }
+                sortIndices { entries[$0].id.name }
             }
         }
         page = Page(
@@ -112,8 +113,9 @@ struct CountedList: Sendable {
         // The newer counts may also have changed the order of the rows.
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
-        let offPageIDs = Set(onScreen).sorted().filter { counted.readAt[$0] == nil }
-        counted.offPage = offPageIDs.compactMap { details[$0]?.queue }
+        // No row of the page ends up in `offPage`: it either has a `readAt`, or has no details.
+        let offPageCandidates = Set(onScreen).sorted().filter { counted.readAt[$0] == nil }
+        counted.offPage = offPageCandidates.compactMap { details[$0]?.queue }
         // A queue that is not on the page is certain to be part of the totals only if there is no filter.
         if counted.filter.isEmpty {
             for row in counted.offPage {
@@ -129,7 +131,8 @@ struct CountedList: Sendable {
     private func merged(_ details: Details, with entry: QueueCounts.Entry) -> QueueInfo {
         let isEntryNewer: Bool
         if case .prometheus(let nodes)? = counted?.counts.source {
-            let areDetailsMuchNewer = details.readAt - countedAt > PollingLimits.minRemoteListInterval
+            let toleratedDelay = PollingLimits.minRemoteListInterval
+            let areDetailsMuchNewer = details.readAt - countedAt > toleratedDelay
             // If a node's metrics could not be read, the entries of its queues do not come from Prometheus.
             let isFromPrometheus = counted?.counts.missing.isEmpty == true || nodes.contains { $0 == entry.node }
             isEntryNewer = isFromPrometheus && !areDetailsMuchNewer
@@ -137,7 +140,8 @@ struct CountedList: Sendable {
             isEntryNewer = countedAt > details.readAt
         }
         var queue = details.queue
-        if isEntryNewer, entry.ready != nil { queue.setCounts(from: entry) }
+        let hasEntryCounts = entry.ready != nil
+        if isEntryNewer, hasEntryCounts { queue.setCounts(from: entry) }
         return queue
     }
 
@@ -149,7 +153,7 @@ struct CountedList: Sendable {
         for id in rows.gone { details[id] = nil }
         if !rows.gone.isEmpty {
             counted?.counts.entries.removeAll { rows.gone.contains($0.id) }
-            passing = nil
+            cachedPassingIndices = nil
         }
         let pageEntries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         // Limit the number of details here too. While the console is paused, no new counts arrive to expire them, but
@@ -157,8 +161,10 @@ struct CountedList: Sendable {
         // order-free: a filter.
         if details.count > PollingLimits.maxDetails { details = details.filter { pageEntries[$0.key] != nil } }
         let queues = rows.queues.map { queue in
-            let row = pageEntries[queue.id].map { merged(Details(queue: queue, readAt: now), with: $0) } ?? queue
-            return history.record(detail: row, at: now, isListed: pageEntries[queue.id] != nil)
+            let pageEntry = pageEntries[queue.id]
+            let freshDetails = Details(queue: queue, readAt: now)
+            let row = pageEntry.map { merged(freshDetails, with: $0) } ?? queue
+            return history.record(detail: row, at: now, isListed: pageEntry != nil)
         }
         for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
         return queues

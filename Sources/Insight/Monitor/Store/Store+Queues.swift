@@ -32,6 +32,9 @@ extension Store {
     /// intervals old, and the monitor's copy of the list ages further until the next poll.
     private static let purgeIntervals = 3
 
+    /// Whether one list of all queues is read for both the panels and the diagnosis, and the page is built from it.
+    private var buildsPageFromAllQueues: Bool { shared.contains(.queues) }
+
     /// Whether the queues of the vhost fill more than one page, and the endpoint can count them.
     var hasManyQueues: Bool {
         let isCountingAllowed = queueList.mayCount && queueList.refusedUntil <= state.time
@@ -42,8 +45,8 @@ extension Store {
         return min(length(of: .queues), inVhost) > EndpointCapabilities.largestPage
     }
 
-    /// Whether the page is built from counts, and from which source. Counting is off if the sort order or the filter
-    /// needs a figure that the counts lack.
+    /// Whether the page is built from counts, and from which source. Counting is only for a long list, and is off if
+    /// the sort order or the filter needs a figure that the counts lack.
     func counting(for demand: Demand) -> Circumstances.Counting {
         guard hasManyQueues else { return .off }
         // Try the sort order and the filter on a dummy queue that has only the fields that the counts provide.
@@ -52,7 +55,8 @@ extension Store {
             return .off
         }
         if let filter = demand.focus.filter, !filter.canJudge(dummyQueue) { return .off }
-        return switch queueList.counted.counted?.counts.source {
+        let lastCounts = queueList.counted.counted?.counts
+        return switch lastCounts?.source {
         case .prometheus?: .prometheus
         case .management?: .management
         case nil: .untried
@@ -64,7 +68,7 @@ extension Store {
         let arrangement = (demand.page, demand.focus.filter)
         let previousArrangement = exchange(&queueList.arrangement, with: arrangement)
         guard let previousArrangement, previousArrangement != arrangement else { return }
-        if shared.contains(.queues) {
+        if buildsPageFromAllQueues {
             showPageOfAllQueues(demand.page)
         } else if counting(for: demand) != .off {
             queueList.counted.arrange(demand.page, demand.focus.filter)
@@ -84,14 +88,14 @@ extension Store {
         var page = answer
         // The queues no longer fit on one page, so the stored list of all queues cannot be kept up to date.
         if query == .allQueues, !page.isComplete { whole.queues = Sample() }
-        let isWholeList = query == .allQueues && page.isComplete
-        guard isWholeList || request == demand.page else { return }
+        let hasAllQueues = query == .allQueues && page.isComplete
+        guard hasAllQueues || request == demand.page else { return }
         page.items = state.history.record(page.items, at: now)
-        if isWholeList { whole.queues.store(page.items, at: now) }
-        if isWholeList, shared.contains(.queues) {
+        if hasAllQueues { whole.queues.store(page.items, at: now) }
+        if hasAllQueues, buildsPageFromAllQueues {
             showPageOfAllQueues(demand.page)
         } else if request == demand.page {
-            // Sort locally if the page is the entire list, or if the broker has failed to sort it.
+            // Sort locally if the page has every queue that passes the filter, or if the broker has failed to sort it.
             if page.isWhole || page.isUnsorted, let sort = request.sort {
                 page.items = page.items.sorted(by: sort, descending: request.descending)
             }
@@ -120,7 +124,7 @@ extension Store {
         state.listedQueues = request
         state.depthsReadAt = nil
         // Remember the number of queues in the chosen vhost only if the broker itself has built this page.
-        queueList.size.listed = shared.contains(.queues) ? nil : page.totalCount
+        queueList.size.listed = buildsPageFromAllQueues ? nil : page.totalCount
         queueList.filterError = nil
         forgetCounts()
     }
@@ -221,6 +225,7 @@ extension Store {
     private mutating func addToCounts(_ rows: RowsRead, _ demand: Demand, at now: Duration) {
         guard !rows.queues.isEmpty || !rows.gone.isEmpty else { return }
         let queues = queueList.counted.store(rows, history: &state.history, at: now)
+        // Counting may have been turned off since the page was built, for example by a new sort order.
         guard counting(for: demand) != .off else { return }
         // Other queues move up to fill the places of those that are gone.
         if !rows.gone.isEmpty { queueList.counted.arrange(demand.page, demand.focus.filter) }

@@ -36,13 +36,15 @@ struct Store: Sendable {
         let totals = state.overview.value?.objectTotals
         let total: Int? =
             switch list {
+            // Until the overview has a total, use the number of queues that was read with the capabilities.
             case .queues: totals?.queues ?? state.capabilities?.countableQueues
             case .exchanges: totals?.exchanges
             case .connections: totals?.connections
             case .channels: totals?.channels
             default: nil
             }
-        return min(max(total ?? 0, lengths[list] ?? 0), QueueCounts.maxSize)
+        let reportedLength = max(total ?? 0, lengths[list] ?? 0)
+        return min(reportedLength, QueueCounts.maxSize)
     }
 
     /// The lists that have too many items to fit on one page.
@@ -65,7 +67,8 @@ struct Store: Sendable {
     // MARK: Demand
 
     /// Records which query supplies each resource, according to `needs`. If the data for a newly needed resource is
-    /// already stored, it is put into the state at once.
+    /// already stored, it is put into the state at once. `shared` names the lists that the panels now share with the
+    /// diagnosis.
     mutating func setSources(from needs: [Need], shared: Set<Resource>, _ demand: Demand) {
         let previouslyShared = exchange(&self.shared, with: shared)
         // These resources have a query only while a queue is selected, an object is open, or queues are watched.
@@ -106,9 +109,9 @@ struct Store: Sendable {
         case .queues(let page):
             if query == .allQueues { lengths[.queues] = page.filteredCount }
             receive(page, to: query, demand, at: now)
-        case .counts(let counts):
-            if query == .counts(vhost: nil), let counts { lengths[.queues] = counts.counts.entries.count }
-            receive(counts, demand, at: now)
+        case .counts(let countedQueues):
+            if query == .counts(vhost: nil), let countedQueues { lengths[.queues] = countedQueues.counts.entries.count }
+            receive(countedQueues, demand, at: now)
         case .queue(let queue): receive(alone: queue, demand, at: now)
         case .exchanges(let page):
             if query == .exchanges(vhost: nil) {
@@ -130,7 +133,7 @@ struct Store: Sendable {
                 show(page, at: now)
             }
         case .wiring(let wiring): state.wiring.store(wiring, at: now)
-        case .declared(let deliver): deliver(&state, now)
+        case .declared(let storePanelList): storePanelList(&state, now)
         case .detail(let detail): state.detail.store(detail, at: now)
         case .keptSamples(let samples, let subject): state.history.record(kept: samples, of: subject, at: now)
         case .readings(let readings): for reading in readings { receive(reading, demand, at: now) }
@@ -163,7 +166,7 @@ struct Store: Sendable {
         case .channels(let list): lengths[.channels] = list.count
         case .queue(let queue, let past?): state.history.record(past: past, of: queue.id, at: now)
         case .bindings(let list):
-            // With many queues, the panels read their own wiring, so the bindings and consumers are not kept here.
+            // With many queues, the panels request bindings and consumers themselves, so these lists are not kept.
             whole.bindings = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
             showChosenVhost(of: .wiring, demand)
         case .consumers(let list):
@@ -242,7 +245,8 @@ struct Store: Sendable {
 
     /// Gives each sample the interval and the last error of its query, and marks the stale ones. A sample is stale if
     /// its query has failed repeatedly, or if it is polled and has missed its refreshes.
-    /// - Returns: Whether a sample on the screen is stale, and when the next one there turns stale.
+    /// - Returns: `isLate` if a sample on the screen is stale for a reason other than a refusal, and the time at which
+    ///   the next sample on the screen turns stale.
     mutating func updateFreshness(from scheduler: Scheduler, _ demand: Demand, at now: Duration) -> (
         isLate: Bool, nextExpiry: Duration?
     ) {
@@ -252,7 +256,9 @@ struct Store: Sendable {
             let slot = scheduler[query]
             var sample = state[outlineOf: resource]
             sample.interval = slot.interval ?? sample.interval
-            sample.error = slot.error ?? (resource == .queues ? queueList.filterError : nil)
+            // The monitor may filter the queues itself, so their sample can have an error although the query succeeded.
+            let filterError = resource == .queues ? queueList.filterError : nil
+            sample.error = slot.error ?? filterError
             if let sampledAt = sample.sampledAt {
                 let isReadOnce = resource == .detail && demand.opened?.isReadOnce == true
                 let isRepeated = !demand.isPaused && !isReadOnce
@@ -266,7 +272,7 @@ struct Store: Sendable {
             if Self.hasLostAccess(to: resource, error: sample.error) { sample.value = nil }
             state[outlineOf: resource] = sample
         }
-        // If the page of queues was dropped, drop the counts behind it too.
+        // If the page of queues was dropped, also drop the counts from which it was built.
         if state.queues.value == nil, state.counted != nil { forgetCounts() }
         return (isLate, expiries.min())
     }

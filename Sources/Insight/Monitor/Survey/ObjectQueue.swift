@@ -25,7 +25,7 @@ struct ObjectQueue: Sendable {
     /// The requests that have not been passed to the scheduler yet, the most urgent first.
     private var waiting: ArraySlice<DetailRequest> = []
     /// The queues that were missing from the answer to a batch, and so must be read individually.
-    private var unlisted: Set<QueueID> = []
+    private var missingFromBatches: Set<QueueID> = []
     /// The requests that have failed, and when each may be sent again.
     private var postponed: [DetailRequest: Duration] = [:]
     /// What is left of the budget, in milliseconds. It may be negative after an expensive request.
@@ -49,7 +49,7 @@ struct ObjectQueue: Sendable {
         postponed = postponed.filter { $0.value > now }
         let wantedRequests = Set(requests)
         admitted.removeAll { wantedRequests.isDisjoint(with: $0.requests) }
-        unlisted = unlisted.filter { wantedRequests.contains(.queue($0)) }
+        missingFromBatches = missingFromBatches.filter { wantedRequests.contains(.queue($0)) }
         let admittedRequests = Set(admitted.flatMap(\.requests))
         waiting = requests.filter { !admittedRequests.contains($0) && postponed[$0] == nil }[...]
     }
@@ -79,9 +79,10 @@ struct ObjectQueue: Sendable {
     /// of the waiting requests, to be read individually.
     mutating func finish(_ query: Query, with readings: [Reading]) {
         admitted.removeAll { $0 == query }
-        guard case .histories(var missingIDs) = query else { return }
+        guard case .histories(let requestedIDs) = query else { return }
+        var missingIDs = requestedIDs
         for case .queue(let queue, _) in readings { missingIDs.removeAll { $0 == queue.id } }
-        unlisted.formUnion(missingIDs)
+        missingFromBatches.formUnion(missingIDs)
         waiting.insert(contentsOf: missingIDs.map(DetailRequest.queue), at: waiting.startIndex)
     }
 
@@ -109,7 +110,7 @@ struct ObjectQueue: Sendable {
     /// The queue that a request is for; nil for any other request, and for a queue that an earlier batch did not
     /// return.
     private func batchableQueue(_ request: DetailRequest) -> QueueID? {
-        guard case .queue(let id) = request, !unlisted.contains(id) else { return nil }
+        guard case .queue(let id) = request, !missingFromBatches.contains(id) else { return nil }
         return id
     }
 }

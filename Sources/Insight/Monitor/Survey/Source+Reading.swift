@@ -50,8 +50,9 @@ extension Source {
     ) async throws(EndpointError) -> Reading? {
         guard let settings = endpoint as? any Configuring else { return nil }
         let vhosts = try await settings.settings([.vhostLimit], vhost: nil, name: nil).vhostLimits
-        // Only an administrator may read the limits of users.
-        guard broker.hasUserLimits, broker.user?.has(.administrator) != false else {
+        // Only an administrator may read the limits of users. A user whose tags are unknown may try.
+        let mayBeAdministrator = broker.user?.has(.administrator) ?? true
+        guard broker.hasUserLimits, mayBeAdministrator else {
             return .limits(vhosts: vhosts, users: [])
         }
         if let rabbitMQ { return .limits(vhosts: vhosts, users: try await rabbitMQ.userLimits()) }
@@ -68,14 +69,15 @@ extension Source {
         _ component: String, at endpoint: any Inspecting,
         _ read: (any Forwarding) async throws(EndpointError) -> Reading
     ) async throws(EndpointError) -> Reading? {
-        let broker = try await endpoint.capabilities()
-        guard broker.forwardsMessages, let plugin = endpoint as? any Forwarding else { return nil }
+        let capabilities = try await endpoint.capabilities()
+        guard capabilities.forwardsMessages, let plugin = endpoint as? any Forwarding else { return nil }
         do throws(EndpointError) {
             return try await read(plugin)
         } catch .refused(let resource, let reason) {
             // The plugin's API is missing. That is an error only if runtime parameters show that the plugin is in use,
             // and listing those requires the `policymaker` tag.
-            guard broker.user?.has(.policymaker) != false else { return nil }
+            let isKnownToLackTag = capabilities.user?.has(.policymaker) == false
+            if isKnownToLackTag { return nil }
             let parameters = try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil) ?? []
             guard parameters.contains(where: { $0.component == component }) else { return nil }
             throw .refused(resource, reason: reason)

@@ -76,8 +76,8 @@ struct Survey: Sendable {
     /// The lists that a rule of the diagnosis must see again before it can decide.
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
 
-    /// Returns the lists that the diagnosis needs polled. The result changes only if the arguments or ``listsInDoubt``
-    /// change, or after the broker has reported a list as absent.
+    /// Updates `tick` and `lists` for this broker, and returns the lists that the diagnosis needs polled. The result
+    /// changes only if the arguments or ``listsInDoubt`` change, or after the broker has reported a list as absent.
     mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
         let capabilities = broker.capabilities
         tick = max(
@@ -104,6 +104,7 @@ struct Survey: Sendable {
     /// Admits as many waiting requests for individual objects as the budget allows, and returns a need for each
     /// admitted request. `roundTrip` and `queueCount` decide whether queues are read in batches.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
+        // A batch fetches stored samples, which are requested only from RabbitMQ.
         let minBatchSize =
             traits?.isRabbitMQ == true ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
         // Round the time down, so that the budget is refilled only once per tick.
@@ -120,6 +121,7 @@ struct Survey: Sendable {
         case .vhosts: .vhosts
         case .queues where !broker.longLists.contains(.queues): .allQueues
         // The diagnosis needs all vhosts, so it can share the panel's counts only while no vhost is chosen.
+        // RabbitMQ provides counts with or without Prometheus, but other brokers only with it.
         case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
             .counts(vhost: nil)
         case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
@@ -132,8 +134,8 @@ struct Survey: Sendable {
         }
     }
 
-    /// How often to read a list. Its interval scales with the patience. Lists of changing figures are read on every
-    /// tick while `isEarly`, and so is every list of the embedded broker.
+    /// How often to read a list. Its interval scales with ``DiagnosisOptions/patience``. Lists of changing figures are
+    /// read on every tick while `isEarly`, and so is every list of the embedded broker.
     private func pace(of source: Source, isEarly: Bool, isEmbedded: Bool) -> Pace {
         guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
         let scaledInterval = source.interval * (options.patience / Diagnosis.defaultPatience)
@@ -149,6 +151,7 @@ struct Survey: Sendable {
                 interval: usualInterval, costFactor: Self.costFactors.settings, maxInterval: Self.maxSettingsInterval)
         }
         if isEmbedded { pace.interval = tick }
+        // The queues, and all lists of a hurried check, may take a larger share of the broker's time.
         if options.isHurried || source == .queues { pace.costFactor = Self.costFactors.urgent }
         return pace
     }
@@ -168,11 +171,11 @@ struct Survey: Sendable {
         } else if case .survey(let source) = query {
             absent.remove(source)
         }
-        let source = lists.first { $0.value.query == query }?.key
-        if let source { readAt[source] = now }
-        let isForDiagnosis = source != nil || query == .alarms || objects.admitted.contains(query)
+        let answeredList = lists.first { $0.value.query == query }?.key
+        if let answeredList { readAt[answeredList] = now }
+        let isForDiagnosis = answeredList != nil || query == .alarms || objects.admitted.contains(query)
         guard isForDiagnosis else { return }
-        if source == .queues, isDivided {
+        if answeredList == .queues, isDivided {
             return record(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
         let readings = answer.readings
@@ -232,8 +235,9 @@ struct Survey: Sendable {
         recordClusterChanges(state, at: now)
         recordListChanges(state, scheduler, at: now)
         let nextTick = evaluatedAt.rounded(.down, to: tick) + tick
-        let isDue = !state.isPaused && now >= min(nextEvaluation, nextTick)
-        guard needsEvaluation || isDue else { return }
+        // In a hurried check, `nextEvaluation` can come before the next tick. A pause stops regular evaluations.
+        let isRegularEvaluationDue = !state.isPaused && now >= min(nextEvaluation, nextTick)
+        guard needsEvaluation || isRegularEvaluationDue else { return }
         needsEvaluation = false
         evaluatedAt = now
         options.observer?(.evaluate(at: now / .seconds(1)))
@@ -263,6 +267,7 @@ struct Survey: Sendable {
         if let error = slot.error { return error.isTemporary }
         guard let readAt = readAt[source] else {
             guard slot.isInFlight, let sentAt = slot.sentAt else { return false }
+            // There is no answer yet, so count from the request. An interval of zero means the shortest one.
             return now > scheduler.expiry(ofAnswerAt: sentAt, interval: .zero) + Self.grace
         }
         let interval = scheduler.interval(of: query, at: pace)

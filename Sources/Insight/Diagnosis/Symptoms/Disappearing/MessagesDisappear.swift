@@ -14,7 +14,8 @@ struct MessagesDisappear: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let symptom = queue.disappearingSymptom else { return nil }
-            let isAlarm = symptom.unread != nil || symptom.rejected?.isDeliberate == false
+            let rejectsByAccident = symptom.rejected?.isDeliberate == false
+            let isAlarm = symptom.unread != nil || rejectsByAccident
             return symptom.detection(
                 isAlarm ? .warning : .info, queue.object,
                 lasted: max(symptom.unread?.seconds ?? 0, symptom.rejected?.seconds ?? 0), chart: (.ready, queue.ready))
@@ -158,25 +159,35 @@ struct RejectedMessages: Sendable {
         let facts = queue.facts
         for exchange in facts.frameworkExchanges[queue.id.vhost.exact] ?? [] {
             guard let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange) else { continue }
-            let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
-            let polledQueues = neighbours.filter(\.isPolled)
-            let errorQueues = neighbours.filter { $0.role == .deadLetters }
-            let copyCounters = [exchange.history.map(\.published)] + errorQueues.map(\.published)
-            // `count` reads a counter, either as its total or as its recent change.
-            func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
-                let rejectedCount = polledQueues.reduce(0) { $0 + count($1.history.map(\.discarded)) }
-                let missingCount = copyCounters.reduce(rejectedCount) { $0 - count($1) }
-                // The counters are sampled at different moments, so the latest deliveries may be missing from some.
-                let jitter = polledQueues.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
-                return missingCount > jitter && rejectedCount > 0 ? Double(missingCount) / Double(rejectedCount) : 0
-            }
-            // Deleting an error queue also deletes its count, so the last few minutes must show the loss too.
-            let overallShare = missingShare { $0.last ?? 0 }
-            let canCompare = copyCounters.allSatisfy { $0.span >= facts.periods.long }
-            let recentShare = canCompare ? missingShare { $0.change(over: facts.periods.long) } : overallShare
-            return (min(overallShare, recentShare), profile.name)
+            let share = uncopiedShare(around: queue, retried: exchange.history.map(\.published))
+            return (share, profile.name)
         }
         return nil
+    }
+
+    /// The share of the messages rejected from the vhost's polled queues that reached neither the retry exchange nor an
+    /// error queue. `retried` counts the publishes to the retry exchange.
+    private static func uncopiedShare(around queue: QueueFacts, retried: Timeline<Int>) -> Double {
+        let facts = queue.facts
+        let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
+        let polledQueues = neighbours.filter(\.isPolled)
+        let errorQueues = neighbours.filter { $0.role == .deadLetters }
+        let copyCounters = [retried] + errorQueues.map(\.published)
+        // `count` reads a counter, either as its total or as its recent change.
+        func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
+            let rejectedCount = polledQueues.reduce(0) { $0 + count($1.history.map(\.discarded)) }
+            let copiedCount = copyCounters.reduce(0) { $0 + count($1) }
+            let missingCount = rejectedCount - copiedCount
+            // The counters are sampled at different moments, so the latest deliveries may be missing from some.
+            let jitter = polledQueues.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
+            guard missingCount > jitter, rejectedCount > 0 else { return 0 }
+            return Double(missingCount) / Double(rejectedCount)
+        }
+        // Deleting an error queue also deletes its count, so the last few minutes must show the loss too.
+        let overallShare = missingShare { $0.last ?? 0 }
+        let canCompare = copyCounters.allSatisfy { $0.span >= facts.periods.long }
+        let recentShare = canCompare ? missingShare { $0.change(over: facts.periods.long) } : overallShare
+        return min(overallShare, recentShare)
     }
 
     /// Why rejected messages are lost; nil if they reach a dead-letter queue.

@@ -20,8 +20,10 @@ struct QueueExpires: ProblemRule {
             // Each declaration and each `basic.get` restarts the expiry timer. If the queue has already outlived its
             // `expires`, a client must be renewing it.
             let lifetime = Seconds(milliseconds: expires)
-            let unconsumedFor = min(queue.withoutConsumersFor, queue.total.duration { $0 > 0 })
-            guard unconsumedFor <= lifetime + facts.lag else { return nil }
+            let nonEmptyFor = queue.total.duration { $0 > 0 }
+            let unconsumedFor = min(queue.withoutConsumersFor, nonEmptyFor)
+            let samplingDelay = facts.lag
+            guard unconsumedFor <= lifetime + samplingDelay else { return nil }
             return Self(messages: messages, lifetime: lifetime, delay: Seconds(milliseconds: delay))
                 .detection(.warning, queue.object, lasted: 0)
         }

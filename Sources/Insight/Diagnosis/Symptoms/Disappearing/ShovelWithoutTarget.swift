@@ -20,8 +20,10 @@ struct ShovelWithoutTarget: ProblemRule {
             // Give a new shovel more time, because it may have declared its queue after the queues were last read. A
             // shovel that was already running at startup needs less time, because the queues are then read on every
             // refresh.
-            let ranFromStart = facts.observedFor - runningFor < facts.lag
+            let observedBeforeItRan = facts.observedFor - runningFor
+            let ranFromStart = observedBeforeItRan < facts.lag
             let minRunningTime = ranFromStart ? facts.lag : facts.periods.recent
+            // The targets are nil if they are unknown. Only an empty list proves that the messages reach no queue.
             guard runningFor >= minRunningTime, let destination = shovel.destination,
                 facts.targets(of: shovel) == []
             else { return nil }

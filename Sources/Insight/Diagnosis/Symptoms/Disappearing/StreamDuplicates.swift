@@ -30,9 +30,9 @@ struct StreamDuplicates: ProblemRule {
             let isUnchangedSinceReported = earlierCause?.stored == storedCount
             let window = isUnchangedSinceReported ? confirmed.span : min(unchangedFor, confirmed.span)
             // If confirms keep arriving while the stream does not grow, the messages are being dropped as duplicates.
-            guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
-                return nil
-            }
+            let outlastsResending = window >= facts.scaled(resendTime)
+            let recentWindow = min(window, facts.periods.trend)
+            guard outlastsResending, confirmed.rises(over: recentWindow) else { return nil }
             let cause = Self(
                 client: facts.client(of: publisher.connection, in: publisher.queue.vhost),
                 name: publisher.reference ?? "",
@@ -45,6 +45,7 @@ struct StreamDuplicates: ProblemRule {
     /// although a named publisher may be getting confirms.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
+            // A count that has stood still for less than the lag may just not have been sampled again.
             let mayGetConfirms = confirmed.unchangedFor < facts.lag
             guard mayGetConfirms, let record = facts.observed.queues[publisher.queue],
                 timeWithoutGrowth(of: record, facts) >= facts.observed.readingSpan(of: .queues)

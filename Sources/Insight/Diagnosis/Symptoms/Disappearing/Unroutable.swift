@@ -93,10 +93,12 @@ struct Unroutable: ProblemRule {
     /// second reading is overdue, the loss is reported without it, unless an exchange may be dropping messages on
     /// purpose.
     private static func isReadyToReport(on exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> Bool {
-        let hasWaited = window > facts.periods.recent && facts.observedFor > facts.lag && !awaitsExchanges(facts)
+        let isLastingLoss = window > facts.periods.recent
+        let hasBrokerSampledAgain = facts.observedFor > facts.lag
+        let isReadingOverdue = isLastingLoss && hasBrokerSampledAgain && !awaitsExchanges(facts)
         let exchangesListedOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = exchangesListedOnce.contains { isOptional($0.info, facts) }
-        let canReportUnattributed = hasWaited && !mayBeOptional
+        let canReportUnattributed = isReadingOverdue && !mayBeOptional
         return exchangesListedOnce.isEmpty || canReportUnattributed
     }
 
@@ -120,8 +122,10 @@ struct Unroutable: ProblemRule {
             let intendedRate = optionalExchanges.reduce(0) { $0 + $1.unrouted.rate(over: period) }
             return loss.counter.rate(over: period) > intendedMargin.ofVhost * intendedRate
         }
-        let hasUnintendedLoss = exceedsIntended && !loss.requiredSuspects.isEmpty
-        let mayBeUnintended = loss.intendedRate == 0 || hasUnintendedLoss
+        let hasExchangeToBlame = !loss.requiredSuspects.isEmpty
+        let dropsNothingOnPurpose = loss.intendedRate == 0
+        let hasUnexplainedExcess = exceedsIntended && hasExchangeToBlame
+        let mayBeUnintended = dropsNothingOnPurpose || hasUnexplainedExcess
         return mayBeUnintended && !areAllIntended(loss.counter, among: exchanges, facts)
     }
 
@@ -151,7 +155,9 @@ struct Unroutable: ProblemRule {
         // If no exchange shows the loss in its own counters, but only one can be at fault, that one is blamed.
         let onlyCandidate = requiredSuspects.count == 1 ? requiredSuspects[0] : nil
         let culprit = leakingSuspects.first ?? onlyCandidate
-        let perSecond = max(loss.rate - loss.intendedRate, culprit?.unroutedRate ?? 0)
+        // The vhost's counter and the culprit's may disagree. Report the higher rate.
+        let unintendedRateInVhost = loss.rate - loss.intendedRate
+        let perSecond = max(unintendedRateInVhost, culprit?.unroutedRate ?? 0)
         return [detection(of: loss, at: culprit?.exchange.info, perSecond: perSecond, namesClients: true, facts)]
     }
 
@@ -168,21 +174,24 @@ struct Unroutable: ProblemRule {
         let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
         // The default exchange is implicitly bound to every queue.
         let hasBindings = exchange.map { $0.name.isEmpty || bindings?.isEmpty == false }
+        let droppedCount = loss.vhost.history.map(\.dropped).change(over: window)
         let cause = Self(
-            perSecond: perSecond, period: window,
-            isReturned: loss.vhost.history.map(\.dropped).change(over: window) == 0,
+            perSecond: perSecond, period: window, isReturned: droppedCount == 0,
             clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
             hasBindings: hasBindings,
             mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
-        let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
+        let boundQueues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
         }
+        // The loss explains why a bound queue has stopped receiving messages.
+        let starvedQueues = boundQueues.filter { facts.isOpen(.silentPublisher, $0) }
+        let toleratedPause = window / 2
         let isSilentLoss = !cause.isReturned && !cause.mayBeIntended
         let subject = exchange.map { BrokerObject.exchange($0.id) } ?? BrokerObject(.vhost, name)
         return cause.detection(
-            isSilentLoss ? .critical : .warning, subject,
-            with: queues.filter { facts.isOpen(.silentPublisher, $0) },
-            lasted: loss.counter.risingFor(atRate: loss.rate, minGap: window / 2), chart: (.unroutable, loss.counter))
+            isSilentLoss ? .critical : .warning, subject, with: starvedQueues,
+            lasted: loss.counter.risingFor(atRate: loss.rate, minGap: toleratedPause),
+            chart: (.unroutable, loss.counter))
     }
 
     /// Whether the exchanges that may drop messages on purpose account for everything that a vhost has ever dropped.
@@ -194,11 +203,13 @@ struct Unroutable: ProblemRule {
         // Only RabbitMQ's totals can be compared. For other brokers, a vhost's total starts at Warren's first reading.
         guard facts.observed.broker?.isRabbitMQ == true else { return false }
         let optionalExchanges = exchanges.filter { isOptional($0.info, facts) }
+        // The count of an exchange that routes messages to several queues can be negative.
         let intendedDrops = optionalExchanges.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
         guard intendedDrops > 0, let listedAt = optionalExchanges.map(\.history.end).min() else { return false }
         // Use the vhost's total from just before the exchanges were read, so that it includes no drop that the
         // exchanges have yet to count.
-        let droppedBefore = dropped.value(ago: dropped.end - listedAt + facts.lag) ?? 0
+        let timeSinceListing = dropped.end - listedAt
+        let droppedBefore = dropped.value(ago: timeSinceListing + facts.lag) ?? 0
         return droppedBefore <= intendedDrops + toleratedMessages
     }
 

@@ -11,7 +11,7 @@ struct LimitReached: ProblemRule {
 
     /// A `channel_max` below this is ignored. A client that negotiates such a low limit has asked for exactly the
     /// channels it needs, so reaching the limit is no problem.
-    private static let minChannelLimit = 10
+    private static let minReportedChannelMax = 10
 
     /// The name of the limit: "max-connections", "max-queues", "max-channels" or "channel_max".
     let name: String
@@ -35,13 +35,14 @@ struct LimitReached: ProblemRule {
         let vhostLimits = reachedVhostLimits.map { limit in (limit, BrokerObject(.vhost, limit.owner)) }
         let userLimits = reachedUserLimits.map { limit in (limit, BrokerObject(.user, limit.owner)) }
         let fullConnections = connections.filter { connection in
-            let channelLimit = connection.channelMax ?? 0
-            return channelLimit >= minChannelLimit && (connection.channels ?? 0) >= channelLimit
+            let channelMax = connection.channelMax ?? 0
+            let openChannels = connection.channels ?? 0
+            return channelMax >= minReportedChannelMax && openChannels >= channelMax
         }
-        let channelLimits = fullConnections.map {
+        let connectionLimits = fullConnections.map {
             (LimitInfo(owner: $0.name, name: "channel_max", value: $0.channelMax ?? 0), Client($0).object)
         }
-        return (vhostLimits + userLimits + channelLimits).map { limit, subject in
+        return (vhostLimits + userLimits + connectionLimits).map { limit, subject in
             Self(name: limit.name, limit: limit.value).detection(.warning, subject, lasted: 0)
         }
     }

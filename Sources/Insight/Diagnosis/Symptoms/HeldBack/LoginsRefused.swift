@@ -15,16 +15,16 @@ struct LoginsRefused: ProblemRule {
     let protocols: [String]
 
     static func find(in facts: Facts) -> [Detection] {
-        let risingCounters = facts.observed.refusedLogins.values.compactMap { info, count in
-            facts.steadyRate(of: count, slack: { _ in toleratedRefusals }).map {
-                (name: info.protocol, rate: $0.rate, count: count)
+        let risingCounters = facts.observed.refusedLogins.values.compactMap { info, history in
+            facts.steadyRate(of: history, slack: { _ in toleratedRefusals }).map {
+                (name: info.protocol, rate: $0.rate, history: history)
             }
         }
         guard let fastestCounter = risingCounters.max(by: { $0.rate < $1.rate }) else { return [] }
         let cause = Self(
             perSecond: risingCounters.map(\.rate).reduce(0, +), protocols: Set(risingCounters.map(\.name)).sorted())
-        let lasted = fastestCounter.count.risingFor(atRate: fastestCounter.rate, minGap: facts.periods.recent)
-        return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, fastestCounter.count))]
+        let lasted = fastestCounter.history.risingFor(atRate: fastestCounter.rate, minGap: facts.periods.recent)
+        return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, fastestCounter.history))]
     }
 
     var size: Double { perSecond }

@@ -15,13 +15,16 @@ struct PublisherHeldBack: ProblemRule {
         facts.observed.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
             // `states` begins when flow control does, and is removed after two readings in a row without it. So its
             // span is how long flow control has lasted.
-            guard states.span >= facts.lag, let channel = facts.observed.channels[name],
+            let duration = states.span
+            let outlastsSamplingLag = duration >= facts.lag
+            guard outlastsSamplingLag, let channel = facts.observed.channels[name],
                 let client = facts.client(of: channel.info)
             else { return nil }
             let published = channel.history.map(\.published)
+            let symptom = Self(client: client, seconds: duration, perSecond: published.rate(over: duration))
             // Every burst triggers flow control briefly, so it becomes a warning only if it lasts.
-            return Self(client: client, seconds: states.span, perSecond: published.rate(over: states.span)).detection(
-                states.span >= facts.patience ? .warning : .info, client.object, lasted: states.span,
+            return symptom.detection(
+                duration >= facts.patience ? .warning : .info, client.object, lasted: duration,
                 chart: (.publishes, published))
         }
     }

@@ -17,16 +17,18 @@ struct Unconfirmed: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         guard facts.hasCounters else { return [] }
-        return facts.observed.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waits in
+        return facts.observed.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waitHistory in
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
                 return nil
             }
             // For how long the channel has had unconfirmed publishes without getting any confirm.
-            let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
+            let sinceLastConfirm = channel.history.map(\.accepted).unchangedFor
+            let seconds = min(waitHistory.span, sinceLastConfirm)
             // Ignore a publisher that goes on publishing. It gets no confirms because its messages are refused, and it
             // is not waiting.
             let unconfirmedCount = channel.info.messagesUnconfirmed ?? 0
-            let keepsPublishing = channel.history.map(\.published).change(over: seconds) > unconfirmedCount
+            let publishedMeanwhile = channel.history.map(\.published).change(over: seconds)
+            let keepsPublishing = publishedMeanwhile > unconfirmedCount
             guard seconds >= facts.scaled(minWait), !keepsPublishing else { return nil }
             return Self(client: client, waiting: unconfirmedCount, seconds: seconds)
                 .detection(

@@ -52,9 +52,11 @@ struct Approach: Sendable {
         rate: Double, period: Seconds
     )? {
         for period in periods {
-            let continuesEarlierTrend = period == earlierPeriod && levels.change(over: period / 3) > 0
+            // A trend that was found before need not stay steady. It lasts while the level has risen recently.
+            let lastThird = period / 3
+            let continuesEarlierTrend = period == earlierPeriod && levels.change(over: lastThird) > 0
             let continuedRate = continuesEarlierTrend ? levels.rate(over: period) : nil
-            guard let rate = Self.rate(of: levels, over: period) ?? continuedRate, rate > 0 else { continue }
+            guard let rate = steadyRise(of: levels, over: period) ?? continuedRate, rate > 0 else { continue }
             let secondsToLimit = Double(room) / rate
             if secondsToLimit <= maxExtrapolation * period { return (rate, period) }
         }
@@ -63,7 +65,7 @@ struct Approach: Sendable {
 
     /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been
     /// before.
-    private static func rate(of levels: Timeline<Int>, over period: Seconds) -> Double? {
+    private static func steadyRise(of levels: Timeline<Int>, over period: Seconds) -> Double? {
         let troughs = levels.valuesByThird(over: period).compactMap { $0.min() }
         guard let firstTrough = troughs.first, let latestTrough = troughs.last, let level = levels.last,
             latestTrough > firstTrough
@@ -71,10 +73,12 @@ struct Approach: Sendable {
             return nil
         }
         let minStep = minStepShare * Double(latestTrough - firstTrough)
-        let troughsRiseSteadily = zip(troughs, troughs.dropFirst()).allSatisfy { Double($1 - $0) >= minStep }
+        let troughsRiseSteadily = zip(troughs, troughs.dropFirst()).allSatisfy { earlier, later in
+            Double(later - earlier) >= minStep
+        }
         guard troughsRiseSteadily, Double(level - latestTrough) >= minStep else { return nil }
-        let earlierPeak = levels.values(from: levels.span, to: period).max() ?? .min
-        guard level > earlierPeak else { return nil }
+        let peakBeforePeriod = levels.values(from: levels.span, to: period).max() ?? .min
+        guard level > peakBeforePeriod else { return nil }
         return levels.rate(over: period)
     }
 

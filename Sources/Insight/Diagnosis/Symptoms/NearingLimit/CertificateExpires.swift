@@ -13,10 +13,11 @@ struct CertificateExpires: ProblemRule {
     let now: Seconds
 
     static func find(in facts: Facts) -> [Detection] {
-        Dictionary(grouping: facts.observed.certificates, by: \.node).map { node, listed in
+        let wallClockAtTimeZero = facts.wallClock
+        return Dictionary(grouping: facts.observed.certificates, by: \.node).map { node, listed in
             let certificates = listed.sorted { ($0.expiresAt ?? .infinity) < ($1.expiresAt ?? .infinity) }
             // Clients may be served a different certificate from the one in the file, so this is never critical.
-            return Self(certificates: certificates, now: facts.wallClock + facts.now).detection(
+            return Self(certificates: certificates, now: wallClockAtTimeZero + facts.now).detection(
                 .warning, BrokerObject(.node, node), lasted: 0)
         }
     }

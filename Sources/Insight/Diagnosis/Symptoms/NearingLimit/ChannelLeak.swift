@@ -30,6 +30,7 @@ struct ChannelLeak: ProblemRule {
             guard !usesItsChannels(connection, facts) else { return nil }
             // A `channel_max` of 0 means that there is no limit.
             let limit = connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
+            // Include a user who has reached a limit, so that the leak is shown as the cause of that.
             let users = client.user.map { [BrokerObject(.user, $0)] } ?? []
             let usersAtTheirLimit = users.filter { facts.isOpen(.limitReached, $0) }
             return Self(client: client, channels: count, perSecond: rate, limit: limit).detection(
@@ -39,9 +40,10 @@ struct ChannelLeak: ProblemRule {
     }
 
     /// The connections that should be polled individually: those with the most channels, for as long as it is unclear
-    /// whether their channel count keeps rising.
+    /// whether their channel count keeps rising. This is done only at the start of the observation.
     static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
-        guard facts.observedFor < facts.patience else { return [] }
+        let hasJustStarted = facts.observedFor < facts.patience
+        guard hasJustStarted else { return [] }
         let candidates = facts.observed.connections.values.filter {
             ($0.channels.last ?? 0) >= minChannels && !usesItsChannels($0, facts)
         }
@@ -51,9 +53,11 @@ struct ChannelLeak: ProblemRule {
         return largestFirst.prefix(maxConnectionsInDoubt).filter { connection in
             let counts = connection.channels
             let hasFallen = counts.notFallenFor < counts.span
+            // The broker's samples may be `lag` apart, so a shorter time proves neither a stop nor a trend.
             let hasStopped = counts.unchangedFor >= facts.lag || hasFallen
             let hasShownTrend = counts.rows.count > Timeline<Int>.minChangesForTrend && counts.span >= facts.lag
-            return !hasStopped && !hasShownTrend && !connection.isCountRefused
+            let canBePolled = !connection.isCountRefused
+            return !hasStopped && !hasShownTrend && canBePolled
         }
     }
 
@@ -96,14 +100,18 @@ extension Facts {
     /// A pool that fills at startup also grows, but stops within a minute. So a short window is enough only if the
     /// count is so large that it must have been growing at this rate for much longer.
     func leakRate(of counts: Timeline<Int>) -> Double? {
-        let shortWindows = counts.span >= lag && counts.span < patience ? [counts.span] : []
-        let windows = shortWindows + periods.all.dropFirst()
+        // The usual windows are `patience` and the longer periods. A shorter history is a window of its own, provided
+        // that it covers the `lag` of the broker's sampling.
+        let usualWindows = periods.all.dropFirst()
+        let isShortButUsable = counts.span >= lag && counts.span < patience
+        let shortWindows = isShortButUsable ? [counts.span] : []
+        let windows = shortWindows + usualWindows
         for window in windows {
             // In a short window, one late reading can leave a third of the window without a change. So also accept a
             // count that has risen with each change.
             let steadyGrowth = counts.growth(over: window) ?? (window < patience ? counts.growthAtEachChange : nil)
-            let isStillRising = counts.unchangedFor < window / 3
-            guard let growth = steadyGrowth, growth >= Self.minLeaked, isStillRising else { continue }
+            let hasChangedInLastThird = counts.unchangedFor < window / 3
+            guard let growth = steadyGrowth, growth >= Self.minLeaked, hasChangedInLastThird else { continue }
             // Growing from zero to the current count at this rate took `count * window / growth` seconds. Check whether
             // that is at least the trend period.
             let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * periods.trend

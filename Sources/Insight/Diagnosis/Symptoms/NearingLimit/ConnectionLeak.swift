@@ -11,6 +11,8 @@ struct ConnectionLeak: ProblemRule {
 
     /// The fewest connections that can count as a leak. Pools of connections are usually smaller.
     private static let minConnections = 20
+    /// The most messages that a channel may publish within the patience and still count as idle.
+    private static let maxIdlePublishes = 1
 
     let user: String?
     let host: String?
@@ -18,27 +20,31 @@ struct ConnectionLeak: ProblemRule {
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        let busyChannels = facts.observed.channels.values.filter {
-            ($0.info.consumerCount ?? 0) > 0 || $0.history.map(\.published).change(over: facts.patience) > 1
+        // Without the list of channels, every connection would look idle.
+        guard facts.has(.channels) else { return [] }
+        let busyChannels = facts.observed.channels.values.filter { channel in
+            let hasConsumers = (channel.info.consumerCount ?? 0) > 0
+            return hasConsumers || channel.history.map(\.published).change(over: facts.patience) > maxIdlePublishes
         }
         let busyConnections = Set(busyChannels.compactMap(\.info.connectionName))
-        // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
-        let idleConnections = facts.observed.connections.values.map(\.info).filter {
-            $0.protocol?.hasSuffix("0-9-1") != false && !busyConnections.contains($0.name)
+        let idleConnections = facts.observed.connections.values.map(\.info).filter { connection in
+            // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
+            let mayHaveChannels = connection.protocol?.hasSuffix("0-9-1") ?? true
+            return mayHaveChannels && !busyConnections.contains(connection.name)
         }
         // Connections that agree in all of these are taken to come from one application.
         let groups = Dictionary(grouping: idleConnections) {
             [$0.vhost, $0.user, $0.peerHost, $0.client.given.map { NamePattern($0)?.text ?? $0 }]
         }
-        // Without the list of channels, every connection would look idle.
-        let largeGroups = groups.values.filter { $0.count >= minConnections && facts.has(.channels) }
+        let largeGroups = groups.values.filter { $0.count >= minConnections }
         return largeGroups.compactMap { detection(of: $0, facts) }
     }
 
     /// Reports a group of idle connections from one application as a leak, if they were opened one after the other or
     /// the leak is already an open problem; otherwise nil.
     private static func detection(of group: [ConnectionInfo], _ facts: Facts) -> Detection? {
-        let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
+        let wallClockAtTimeZero = facts.wallClock
+        let listedAt = wallClockAtTimeZero + (facts.observed.readAt[.connections] ?? 0)
         let ages = group.compactMap(\.connectedAt).map { listedAt - Seconds(milliseconds: $0) }.sorted()
         guard let newestConnection = group.max(by: { ($0.connectedAt ?? 0) < ($1.connectedAt ?? 0) }),
             let oldestAge = ages.last
@@ -48,9 +54,8 @@ struct ConnectionLeak: ProblemRule {
         guard window != nil || facts.isOpen(kind, subject) else { return nil }
         let span = window ?? facts.periods.trend
         let owners = newestConnection.user.map { [BrokerObject(.user, $0)] } ?? []
-        let limitedVhosts = [BrokerObject(.vhost, newestConnection.vhost ?? "")].filter {
-            facts.isOpen(.limitReached, $0)
-        }
+        let vhost = BrokerObject(.vhost, newestConnection.vhost ?? "")
+        let limitedVhosts = facts.isOpen(.limitReached, vhost) ? [vhost] : []
         return Self(
             user: newestConnection.user, host: newestConnection.peerHost, connections: group.count,
             perSecond: Double(ages.count { $0 <= span }) / span
@@ -59,7 +64,8 @@ struct ConnectionLeak: ProblemRule {
             .warning, subject, with: [Client(newestConnection).object] + owners + limitedVhosts, lasted: oldestAge)
     }
 
-    /// Names a group after its clients' name or name pattern, or else after their user and host.
+    /// Names a group after the name that the application gave to its connections, or after the pattern of those names
+    /// if they differ, or else after their user and host.
     private static func subject(of group: [ConnectionInfo], newest newestConnection: ConnectionInfo) -> BrokerObject {
         let haveSameName = Set(group.map(\.client.given)).count == 1
         let newestName = newestConnection.client.given
@@ -75,9 +81,9 @@ struct ConnectionLeak: ProblemRule {
         facts.periods.forTrends.first { window in
             let newestAge = ages[0]
             // The thirds are numbered from 0, going back in time from the newest connection.
-            let hasOneInEachThird = (0..<3).allSatisfy { third in
-                ages.contains { age in Int(max(0, age - newestAge) * 3 / window) == third }
-            }
+            func third(of age: Seconds) -> Int { Int(max(0, age - newestAge) * 3 / window) }
+            let hasOneInEachThird = (0..<3).allSatisfy { number in ages.contains { third(of: $0) == number } }
+            // Allow for the lag, because the broker's statistics may not show the latest connection yet.
             let isStillOpening = newestAge < window / 3 + facts.lag
             return hasOneInEachThird && isStillOpening && oldestAge >= window
         }

@@ -25,16 +25,21 @@ struct ConsumerTimeout: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             // Keep the earlier problem open between a timeout and the next delivery, when no consumer holds a message.
-            // That gap shows as messages that nobody settles, and an unacked count that has just left or reached 0.
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
-            let isBetweenDeliveries =
-                earlierCause != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
-                && queue.history.map { $0.unacked > 0 }.unchangedFor < facts.patience
-            let continuedCause = isBetweenDeliveries ? earlierCause : nil
+            let staysOpen = earlierCause != nil && isBetweenDeliveries(queue, in: facts)
+            let continuedCause = staysOpen ? earlierCause : nil
             guard let cause = Self(queue) ?? continuedCause else { return nil }
             return cause.detection(
                 .warning, queue.object, lasted: cause.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
         }
+    }
+
+    /// Whether a queue seems to be between a timeout and the next delivery: it has messages that nobody settles, and
+    /// its unacked count has just left or reached 0.
+    private static func isBetweenDeliveries(_ queue: QueueFacts, in facts: Facts) -> Bool {
+        guard queue.latest.total > 0, queue.settled.change(over: facts.patience) == 0 else { return false }
+        let hasUnackedOverTime = queue.history.map { $0.unacked > 0 }
+        return hasUnackedOverTime.unchangedFor < facts.patience
     }
 
     /// Nil unless a consumer has held a message for most of its timeout, or the broker has already taken it back.

@@ -23,11 +23,11 @@ struct MemoryLow: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
-            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            let previousCause = facts.problem(kind, of: subject)?.cause as? Self
             guard let gauge = node.latest.memory, gauge.limit > 0, gauge.share >= minShare,
                 let approach = Approach(
                     node.memory, limit: gauge.limit, closeFrom: gauge.level(atShare: closeShare),
-                    earlier: earlier?.approach)
+                    earlier: previousCause?.approach)
             else { return nil }
             let use = ByteUse(.memory, on: name, grown: approach.grown, facts)
             return Self(gauge: gauge, approach: approach, use: use).detection(
@@ -68,12 +68,12 @@ struct DiskLow: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
-            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            let previousCause = facts.problem(kind, of: subject)?.cause as? Self
             // `Approach` expects a level that rises towards its limit, so the free space is negated.
             guard let gauge = node.latest.disk,
                 let approach = Approach(
                     node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoomBytes,
-                    earlier: earlier?.approach)
+                    earlier: previousCause?.approach)
             else { return nil }
             let isClose = approach.room <= closeRoomBytes
             guard isClose || !isWithinRetention(approach, on: name, facts) else { return nil }
@@ -97,7 +97,9 @@ struct DiskLow: ProblemRule {
         }
         let maxTotalBytes = maxSizes.reduce(0, +)
         let streamsExplainGrowth = Double(approach.grown) <= maxTotalBytes
-        return streamsExplainGrowth && maxTotalBytes < Double(approach.grown + approach.room)
+        guard streamsExplainGrowth else { return false }
+        let growthThatReachesLimit = approach.grown + approach.room
+        return maxTotalBytes < Double(growthThatReachesLimit)
     }
 
     var clients: [Client] { use.clients }
@@ -138,19 +140,20 @@ struct DescriptorsLow: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
-            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            let previousCause = facts.problem(kind, of: subject)?.cause as? Self
             guard let gauge = node.latest.descriptors, gauge.limit > 0, gauge.share >= minShare,
                 let approach = Approach(
                     node.descriptors, limit: gauge.limit, closeFrom: gauge.level(atShare: closeShare),
-                    earlier: earlier?.approach)
+                    earlier: previousCause?.approach)
             else { return nil }
             let users = facts.observed.connections.values.filter { $0.info.node == name }.compactMap(\.info.user)
             let counts = Dictionary(grouping: users, by: \.exact).map {
                 (name: $0.key.wrappedValue, connections: $0.value.count)
             }
-            let user = counts.first { $0.connections * 2 > gauge.level }
-            return Self(gauge: gauge, approach: approach, user: user).detection(
-                .warning, subject, with: user.map { [BrokerObject(.user, $0.name)] } ?? [], lasted: approach.lasted,
+            // Each connection takes one descriptor, so this user holds more than half of those in use.
+            let mainUser = counts.first { $0.connections * 2 > gauge.level }
+            return Self(gauge: gauge, approach: approach, user: mainUser).detection(
+                .warning, subject, with: mainUser.map { [BrokerObject(.user, $0.name)] } ?? [], lasted: approach.lasted,
                 chart: (.descriptors, node.descriptors))
         }
     }

@@ -8,7 +8,7 @@ struct QueueFull: ProblemRule {
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
 
     /// A queue counts as having been full for as long as it has held at least this share of its current messages.
-    private static let sameLengthShare = 0.9
+    private static let stillFullShare = 0.9
 
     let limit: QueueLimit
     /// The messages per second that overflow; nil if no counter proves that messages arrive.
@@ -25,16 +25,16 @@ struct QueueFull: ProblemRule {
         facts.queues.compactMap { queue in
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
             let overflowRate = overflowRate(of: queue, facts)
-            let fullFor = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
+            let fullFor = queue.ready.duration { Double($0) >= stillFullShare * Double(queue.latest.ready) }
             let hasStayedFull = queue.latest.ready > 0 && fullFor >= facts.periods.recent
             guard overflowRate != nil || hasStayedFull else { return nil }
             let cause = Self(
                 limit: limit, perSecond: overflowRate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
                 head: queue.head,
                 outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
+            let deadLetterTargets: [BrokerObject] = cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost)
             return cause.detection(
-                cause.severity(of: queue), queue.object,
-                with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: fullFor,
+                cause.severity(of: queue), queue.object, with: deadLetterTargets, lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
     }
@@ -45,7 +45,9 @@ struct QueueFull: ProblemRule {
         let unread = queue.history.map(\.unread)
         // Also look for a single burst of overflow, which would not show as a steady rate.
         let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first { window in
-            window <= queue.countersCompleteFor && unread.change(over: window) > queue.unreadSlack(over: window)
+            guard window <= queue.countersCompleteFor else { return false }
+            let samplingError = queue.unreadSlack(over: window)
+            return unread.change(over: window) > samplingError
         }
         // Rule out a purge: it can remove more messages than were published in the window, whereas an overflow cannot.
         var burstRate: Double?
@@ -60,6 +62,7 @@ struct QueueFull: ProblemRule {
     private static func deadLetterOverflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
         guard queue.role == .deadLetters else { return nil }
         // Arriving dead letters are not counted as publishes, so add up what the source queues lose instead.
+        // That is the rate of a source's rejected messages, or else of those that leave it without being delivered.
         let arrivalRate = queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +)
         // If they arrive and the queue gets no longer, just as many must be overflowing.
         guard arrivalRate > 0, queue.ready.change(over: facts.periods.recent) == 0 else { return nil }
@@ -82,7 +85,9 @@ struct QueueFull: ProblemRule {
         // Only a publisher with confirms learns of the refusal.
         let publishers = queue.facts.channels(in: queue.id.vhost).filter { ($0.history.last?.published ?? 0) > 0 }
         let goesUnnoticed = !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
-        return queue.role == .deadLetters || goesUnnoticed ? .critical : .warning
+        // A dead letter comes from the broker, so no application learns that it was refused.
+        let refusesDeadLetters = queue.role == .deadLetters
+        return (refusesDeadLetters || goesUnnoticed) ? .critical : .warning
     }
 
     /// Whether a full queue may be overflowing although no counter shows it. The broker's counters omit MQTT and AMQP
@@ -90,8 +95,10 @@ struct QueueFull: ProblemRule {
     private static func mayOverflowUncounted(_ queue: QueueFacts) -> Bool {
         let hasUncountedClients = queue.facts.observed.connections.values.contains { connection in
             guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
-            return connection.info.isMQTT || connection.info.hasSessions
+            let isAMQP10 = connection.info.hasSessions
+            return connection.info.isMQTT || isAMQP10
         }
+        // A work queue is full although no publish to it was counted, so such a client may have filled it.
         let mayHaveUncountedPublishers = hasUncountedClients && queue.role == .work && queue.latest.published == 0
         return mayHaveUncountedPublishers || !queue.isCounted
     }

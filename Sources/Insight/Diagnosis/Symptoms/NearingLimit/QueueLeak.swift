@@ -38,27 +38,31 @@ struct QueueLeak: ProblemRule {
         // Rule out most groups from their consumer counts alone, before examining each queue.
         func hasNoConsumer(_ id: QueueID) -> Bool { (facts.observed.queues.consumerCount(of: id) ?? 0) == 0 }
         let mayBeAbandoned = isRandom && family.members.count(where: hasNoConsumer) >= minAbandoned
+        // A leak that has been reported still counts as growing when its growth pauses.
         let isGrowing = rate != nil || facts.isOpen(kind, subject)
         guard isGrowing || mayBeAbandoned else { return nil }
 
         let members = family.members.compactMap(facts.queue)
         let consumedQueues = members.filter(\.hasConsumers)
-        let owners = consumersByConnection(of: consumedQueues, in: familyID.vhost, facts)
+        let consumingConnections = consumersByConnection(of: consumedQueues, in: familyID.vhost, facts)
         // Blame the only connection that consumes these queues, or else the owner of an exclusive one.
-        let owner = owners.count == 1 ? owners.values.first?.first : exclusiveOwner(among: members, facts)
+        let owner =
+            consumingConnections.count == 1
+            ? consumingConnections.values.first?.first : exclusiveOwner(among: members, facts)
         // A queue without a consumer is abandoned, unless it will expire by itself or is not meant to be consumed.
-        let abandonedCount = members.count {
-            !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
+        let abandonedCount = members.count { queue in
+            let areSettingsKnown = queue.record.rules != nil
+            return !queue.hasConsumers && areSettingsKnown && queue.rules.expires == nil && queue.role == .work
         }
         let isMostlyAbandoned = abandonedCount * 2 >= count
         // One queue per client is normal, but a few connections that consume many randomly named queues have leaked
         // them.
-        let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
+        let isLeakedByConsumers = isRandom && consumingConnections.count * queuesPerOwner <= consumedQueues.count
         // Queues that the broker is about to delete by itself are no leak, however quickly they are declared.
         let expiringCount = members.count { !$0.hasConsumers && $0.rules.expires != nil }
         let isMostlyExpiring = expiringCount * 2 > count
         if isMostlyExpiring, abandonedCount < minAbandoned { return nil }
-        let isUnused = isMostlyAbandoned || hasFewOwners
+        let isUnused = isMostlyAbandoned || isLeakedByConsumers
         let isPilingUp = isGrowing && isUnused
         let hasPiledUp = isRandom && abandonedCount >= minAbandoned
         guard isPilingUp || hasPiledUp else { return nil }

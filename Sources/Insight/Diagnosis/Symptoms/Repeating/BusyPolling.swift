@@ -18,12 +18,14 @@ struct BusyPolling: ProblemRule {
         let pollingChannels = facts.observed.channels.values.filter { ($0.history.last?.emptyPolls ?? 0) > 0 }
         return pollingChannels.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
-            let steadyPolling = facts.steadyRate(of: polls, slack: { window in Int(minPollsPerSecond * window) })
+            let steadyPolling = facts.steadyRate(of: polls, slack: toleratedPolls(in:))
             guard let rate = steadyPolling?.rate, let client = facts.client(of: channel.info) else { return nil }
-            return Self(client: client, perSecond: rate).detection(
-                .warning, client.object, lasted: polls.risingFor(gap: facts.periods.recent))
+            let pollingTime = polls.risingFor(gap: facts.periods.recent)
+            return Self(client: client, perSecond: rate).detection(.warning, client.object, lasted: pollingTime)
         }
     }
+
+    private static func toleratedPolls(in window: Seconds) -> Int { Int(minPollsPerSecond * window) }
 
     var clients: [Client] { [client] }
     var size: Double { perSecond }

@@ -26,10 +26,12 @@ struct ClientIDClash: ProblemRule {
         }
         return Dictionary(grouping: clashingDevices) { [$0.info.vhost, $0.info.user] }.values.map { devices in
             let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
+            // A device has been reconnecting for as long as the time of its latest connection has kept rising.
+            let reconnectingFor = devices.map { $0.connectedAt.risingFor(gap: facts.patience) }
             return Self(clientIDs: clients.map(\.name)).detection(
                 .warning, BrokerObject(.user, clients[0].user ?? ""),
                 with: clients.map(\.object) + [BrokerObject(.vhost, clients[0].vhost)],
-                lasted: devices.map { $0.connectedAt.risingFor(gap: facts.patience) }.max() ?? 0)
+                lasted: reconnectingFor.max() ?? 0)
         }
     }
 
@@ -39,8 +41,11 @@ struct ClientIDClash: ProblemRule {
     private static func isClashing(_ info: ConnectionInfo, connectedAt: Timeline<Int>, _ facts: Facts) -> Bool {
         let reportedObjects = facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects ?? []
         let isReported = reportedObjects.contains(Client(info).object)
-        let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
-        guard sinceLastConnection < (isReported ? facts.periods.trend : facts.patience) else { return false }
+        let sinceLastReading = facts.now - connectedAt.end
+        let sinceLastConnection = sinceLastReading + connectedAt.unchangedFor
+        // A device that is already reported stays so through a longer pause than a new report would allow.
+        let maxPause = isReported ? facts.periods.trend : facts.patience
+        guard sinceLastConnection < maxPause else { return false }
         // Polling misses many of a clashing device's connections, so only some of the gaps seen here need to be short.
         let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
         let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
@@ -53,11 +58,13 @@ struct ClientIDClash: ProblemRule {
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.readingSpan(of: .connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in
-            guard isFirstLook || connectedAt.rows.count > 1, let lastConnectedAt = connectedAt.last else { return nil }
-            let wallClockAtReading = facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now)
+            let wasSeenToReconnect = connectedAt.rows.count > 1
+            guard isFirstLook || wasSeenToReconnect, let lastConnectedAt = connectedAt.last else { return nil }
+            let wallClockAtTimeZero = facts.wallClock
+            let wallClockAtReading = wallClockAtTimeZero + (facts.observed.readAt[.connections] ?? facts.now)
             let ageAtReading = wallClockAtReading - Seconds(milliseconds: lastConnectedAt)
-            let user = BrokerObject(.user, info.user ?? "")
-            guard ageAtReading < facts.periods.recent, !facts.isOpen(kind, user) else { return nil }
+            let isUserReported = facts.isOpen(kind, BrokerObject(.user, info.user ?? ""))
+            guard ageAtReading < facts.periods.recent, !isUserReported else { return nil }
             return Doubt(subject: Client(info).object, lists: needs)
         }
     }

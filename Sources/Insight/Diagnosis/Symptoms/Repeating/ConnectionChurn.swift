@@ -12,9 +12,9 @@ struct ConnectionChurn: ProblemRule {
     /// ``minAnonymousRate`` is divided by this while the problem is open, so that the problem does not flap.
     private static let hysteresis = 2.0
     /// How many of the recent readings, as a number and as a share, must contain a user's short-lived connection.
-    /// `toBegin` applies to a new problem, and `toLast` to one that is already open. This rules out a job that connects
-    /// only now and then.
-    private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
+    /// `toBegin` applies to a new problem, and `toStayOpen` to one that is already open. This rules out a job that
+    /// connects only now and then.
+    private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toStayOpen: (count: 2, share: 0.3))
     /// The publish rates of a vhost and of its channels can differ by this many messages per second through sampling
     /// alone.
     private static let publishNoise = 0.2
@@ -33,10 +33,12 @@ struct ConnectionChurn: ProblemRule {
     /// user or vhost can be.
     static func find(in facts: Facts) -> [Detection] {
         let connectionsCreated = facts.observed.connectionsCreated
-        let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
+        let hasHistory = connectionsCreated.span > 0
+        let rate = hasHistory ? connectionsCreated.rate(over: facts.periods.recent) : nil
         let userDetections = detectionsByUser(brokerRate: rate, facts)
         let minRate = facts.isOpen(kind) ? minAnonymousRate / hysteresis : minAnonymousRate
         // A reported user who may be opening a connection for each message could explain the whole broker's rate.
+        // That includes a user whose publish rate is nil, which means unknown.
         let mayUserBePublishing = userDetections.contains { ($0.cause as? Self)?.publishesPerSecond != 0 }
         if mayUserBePublishing { return userDetections }
         guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent) else {
@@ -55,10 +57,10 @@ struct ConnectionChurn: ProblemRule {
         ]
     }
 
-    /// The vhosts in which a client may be opening a connection for each message: most publishes come from no listed
-    /// channel, and there are enough of them to explain half of the new connections. `rate` in the result is the number
-    /// of those publishes per second.
-    private static func vhostsWithUnlistedPublishers(connectionRate rate: Double, _ facts: Facts) -> [(
+    /// The vhosts in which a client may be opening a connection for each message: over two thirds of the publishes come
+    /// from no listed channel, and there are enough of them to explain half of the new connections. `rate` in the
+    /// result is the number of those publishes per second.
+    private static func vhostsWithUnlistedPublishers(connectionRate: Double, _ facts: Facts) -> [(
         name: String, rate: Double
     )] {
         // No reading catches a connection that lasts milliseconds, but its messages appear in its vhost's statistics.
@@ -67,7 +69,7 @@ struct ConnectionChurn: ProblemRule {
             guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
                 facts.observedFor >= facts.periods.trend
             else { return nil }
-            let matchesConnectionRate = unlistedRate >= rate / 2
+            let matchesConnectionRate = unlistedRate >= connectionRate / 2
             let dominatesVhost = unlistedRate > 2 * listedRate
             return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, unlistedRate) : nil
         }
@@ -80,8 +82,10 @@ struct ConnectionChurn: ProblemRule {
             let subject = BrokerObject(.user, user.wrappedValue)
             let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
             let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
-            let threshold = facts.isOpen(kind, subject) ? minBusyLooks.toLast : minBusyLooks.toBegin
-            let busyLooks = Set(visits.map(\.seenAt)).count + (turnover.hasNewcomer ? 1 : 0)
+            let threshold = facts.isOpen(kind, subject) ? minBusyLooks.toStayOpen : minBusyLooks.toBegin
+            let looksWithVisits = Set(visits.map(\.seenAt)).count
+            // A connection that is new at the last look has had no chance to become a visit, so that look counts too.
+            let busyLooks = looksWithVisits + (turnover.hasNewcomer ? 1 : 0)
             // A new connection shows only in the comparison of two successive readings.
             let comparisons = looks.count - 1
             guard let vhost = visits.last?.vhost, busyLooks >= threshold.count,
@@ -100,18 +104,18 @@ struct ConnectionChurn: ProblemRule {
     /// The publishes per second in a vhost that come from none of the channels that the broker lists. Nil if the rate
     /// is unknown, or if the listed channels publish too much for it to be measured.
     private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
-        guard let (listedRate, unlistedRate) = publishes(in: vhost, over: min(facts.patience, facts.observedFor), facts)
-        else {
-            return nil
-        }
-        let exceedsSamplingError = unlistedRate > listedRate / 2 + publishNoise
-        if exceedsSamplingError { return unlistedRate }
+        let window = min(facts.patience, facts.observedFor)
+        guard let (listedRate, unlistedRate) = publishes(in: vhost, over: window, facts) else { return nil }
+        // The error grows with the listed channels' rate, so allow for half of that rate on top of the fixed noise.
+        let maxSamplingError = listedRate / 2 + publishNoise
+        if unlistedRate > maxSamplingError { return unlistedRate }
         // A small difference counts as 0, unless the listed channels are busy enough to hide real publishes.
         return listedRate < maskingRate ? 0 : nil
     }
 
     /// Splits a vhost's publishes per second into those of the channels that the broker lists, and the rest. Nil if the
-    /// rates are not known.
+    /// broker is not RabbitMQ, if the rates are not known, or if `window` is shorter than the time by which the
+    /// broker's samples may lie apart (``Facts/lag``).
     private static func publishes(in vhost: String, over window: Seconds, _ facts: Facts) -> (
         listed: Double, rest: Double
     )? {

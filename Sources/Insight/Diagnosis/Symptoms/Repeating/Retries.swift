@@ -30,11 +30,13 @@ struct Retries: Sendable {
     /// The minimum rise in the number of waiting messages that counts as growth. `ofLevel` is for the rise over the
     /// whole observed period. `ofPeaks` is for the rise of the highest count from one third of that period to the next.
     private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
+    /// The same two rises must also reach these multiples of the random variation in the number of waiting messages.
+    private static let minVariations = (ofLevel: 2.0, ofPeaks: 0.5)
     /// The minimum peak in the number of waiting messages at which peaks are compared. Smaller peaks are too irregular.
     private static let minPeak = 50
     /// The thresholds for concluding that nearly every task fails: the minimum share of attempts that fail, and the
     /// minimum number of failures per new message.
-    private static let totalFailure = (share: 0.9, attempts: 2)
+    private static let nearlyAlways = (minFailedShare: 0.9, minFailuresPerTask: 2)
 
     /// The queue in which failed messages wait; nil if a quorum queue delays its own retries.
     let retryQueue: BrokerObject?
@@ -145,9 +147,10 @@ struct Retries: Sendable {
         let failureCount = loop.failures.change(over: period)
         let newCount = max(loop.fresh.change(over: period), 0)
         let finishedCount = max(loop.finished.change(over: period), 0)
-        let failsAlways = Double(failureCount) >= totalFailure.share * Double(failureCount + finishedCount)
-        let failsRepeatedly = failureCount >= totalFailure.attempts * newCount
+        let failsAlways = Double(failureCount) >= nearlyAlways.minFailedShare * Double(failureCount + finishedCount)
+        let failsRepeatedly = failureCount >= nearlyAlways.minFailuresPerTask * newCount
         // Tasks that are merely scheduled for later fill the retry queue without passing through the work queue first.
+        // So new tasks must account for at least half of its growth.
         let newTasksExplainGrowth = newCount * 2 >= loop.waiting.change(over: period)
         return failsAlways && failsRepeatedly && newTasksExplainGrowth
     }
@@ -161,11 +164,12 @@ struct Retries: Sendable {
     /// Whether the number of waiting messages has grown by more than chance explains. `count` is its recent peak.
     private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {
         let randomVariation = Double(count).squareRoot()
-        if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * randomVariation) { return true }
+        let minLevelRise = max(minGrowth.ofLevel, minVariations.ofLevel * randomVariation)
+        if Double(waiting.growth(over: period) ?? 0) >= minLevelRise { return true }
         // Messages that failed together come back together, so a sample may find the retry queue nearly empty. Compare
         // its peaks instead.
         let peaks = waiting.valuesByThird(over: period).map { $0.max() ?? 0 }
-        let minPeakRise = max(minGrowth.ofPeaks, randomVariation / 2)
+        let minPeakRise = max(minGrowth.ofPeaks, minVariations.ofPeaks * randomVariation)
         guard (peaks.last ?? 0) >= minPeak else { return false }
         return zip(peaks, peaks.dropFirst()).allSatisfy { earlier, later in Double(later - earlier) >= minPeakRise }
     }

@@ -91,7 +91,9 @@ struct Redeliveries: Sendable {
         // A loop that is already known need not pass the remaining checks again.
         guard !wasLoop else { return true }
         let isOftenAtFloor = Double(lengths.count { $0 == floor }) >= floorShare * Double(lengths.count)
-        return isOftenAtFloor && redelivered.rate(over: period) >= slowLoopPerAck * queue.settled.rate(over: period)
+        guard isOftenAtFloor else { return false }
+        let minRedeliveryRate = slowLoopPerAck * queue.settled.rate(over: period)
+        return redelivered.rate(over: period) >= minRedeliveryRate
     }
 }
 

@@ -18,17 +18,19 @@ struct LostBinding: ProblemRule {
             guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
                 let exchangePublishes = facts.observed.exchanges[loss.binding.sourceID]?.history.map(\.published)
             else { return nil }
-            let seconds = min(facts.now - loss.at, queue.published.unchangedFor)
-            guard seconds >= facts.patience, exchangePublishes.rises(over: facts.patience) else { return nil }
+            let unboundFor = facts.now - loss.at
+            let unboundAndIdleFor = min(unboundFor, queue.published.unchangedFor)
+            guard unboundAndIdleFor >= facts.patience, exchangePublishes.rises(over: facts.patience) else { return nil }
             // A queue that was declared again has fresh counters. If it kept its counters, it may have been unbound on
             // purpose.
             let isDeclaredAgain = queue.latest.published == 0
             return Self(
-                binding: loss.binding, exchangePerSecond: exchangePublishes.rate(over: facts.patience), seconds: seconds
+                binding: loss.binding, exchangePerSecond: exchangePublishes.rate(over: facts.patience),
+                seconds: unboundAndIdleFor
             )
             .detection(
                 isDeclaredAgain ? .warning : .info, queue.object, with: [.exchange(loss.binding.sourceID)],
-                lasted: facts.now - loss.at)
+                lasted: unboundFor)
         }
     }
 

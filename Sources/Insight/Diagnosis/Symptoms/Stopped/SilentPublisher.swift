@@ -25,7 +25,8 @@ struct SilentPublisher: ProblemRule {
                 clients = earlierCause.clients.filter { facts.observed.connections[$0.connection] != nil }
             }
             let wasReportedWithoutClient = earlierCause?.clients.isEmpty == true
-            // Without a connected publisher this may be a job that has finished, so it needs other grounds.
+            // Without a connected publisher this may be a job that has finished, so report it only if the flow was
+            // constant, or if it has already been reported without a publisher.
             guard !clients.isEmpty || silence.wasConstant || wasReportedWithoutClient else { return nil }
             let cause = Self(
                 usualPerSecond: earlierCause?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,

@@ -58,6 +58,7 @@ struct BacklogGrowth: Sendable {
         let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
         let minGrowthTime = isNearOverflow ? facts.patience : facts.scaled(minTime)
         let minPeriod = max(minGrowthTime, Habit.burstMargin * longestEarlier)
+        // Growth that is too slow or too uneven to show in the shortest period may still show in the longer history.
         return [minPeriod, facts.periods.history].first { period in
             guard period >= minPeriod, period <= backlogged else { return false }
             return (queue.ready.growth(over: period) ?? 0) >= minGrowth
@@ -112,7 +113,8 @@ extension QueueFacts {
         !isCounted || delivered.change(over: seconds) > 0
     }
 
-    /// The deliveries per second to its consumers, if these are all AMQP 1.0 links.
+    /// The deliveries per second to its consumers, if these are all AMQP 1.0 links. Nil also until every link has been
+    /// observed for long enough to have a rate.
     fileprivate func linkRate(over window: Seconds) -> Double? {
         guard let links = facts.consumingLinks[id], links.count == record.consumerCount,
             links.allSatisfy({ $0.history.span >= facts.lag })

@@ -21,7 +21,7 @@ struct DeadLettersArriving: ProblemRule {
     /// normal.
     private static let everydayShare = 0.05
     /// How many new dead letters it takes to report the problem as `info`, and as a warning.
-    private static let minGrowth = (ofNote: 3, ofAlarm: 10)
+    private static let minGrowth = (forInfo: 3, forWarning: 10)
     /// The minimum number of dead letters in a single burst that is reported, as `info`.
     private static let minBurst = 100
     /// While the problem is a warning, the thresholds for a warning are divided by this, so that it does not flap.
@@ -42,26 +42,28 @@ struct DeadLettersArriving: ProblemRule {
     static func detection(_ queue: QueueFacts) -> Detection? {
         let facts = queue.facts
         guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
-        let largestIgnoredRise = minGrowth.ofNote - 1
+        let largestIgnoredRise = minGrowth.forInfo - 1
         let steadyRise = facts.steadyRate(of: queue.total, slack: { _ in largestIgnoredRise })
         guard let window = steadyRise?.window, window >= facts.periods.recent else { return burst(into: queue) }
-        // Average the rate only over the time for which the queue has been filling.
-        let span = max(window, facts.periods.trend)
-        let fillingFor = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
+        let judgedPeriod = max(window, facts.periods.trend)
+        let toleratedPause = window / 2
+        // Average the rate only over the time for which the queue has been filling. That may have begun up to one lag
+        // before the statistics showed it.
+        let fillingFor = min(judgedPeriod, queue.total.risingFor(gap: toleratedPause) + facts.lag)
         let rate = queue.total.rate(over: fillingFor)
         let cause = Self(
             count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: fillingFor),
             forecast: queue.forecast, recentGrowth: queue.growth)
-        let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
-        let divisor = wasAlarm ? hysteresis : 1
-        let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
+        let wasWarning = facts.problem(kind, of: queue.object)?.severity == .warning
+        let divisor = wasWarning ? hysteresis : 1
+        let isMany = queue.total.change(over: judgedPeriod) >= minGrowth.forWarning / divisor
         // A share that is not known is assumed to be the worst case, 100%.
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
         let isUnusualShare = share >= everydayShare / Double(divisor)
         return cause.detection(
             isMany && isUnusualShare ? .warning : .info, queue.object,
             with: cause.origins.map { BrokerObject(.queue, $0.queue, in: queue.id.vhost) },
-            lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
+            lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: toleratedPause), chart: (.ready, queue.total))
     }
 
     /// Returns a detection if consumers rejected many messages at once in the last few minutes. The burst is over, so
@@ -70,25 +72,28 @@ struct DeadLettersArriving: ProblemRule {
         let window = queue.facts.periods.long
         let count = queue.total.change(over: window)
         // Blame the source queues whose rejections account for at least half of the new dead letters.
+        // Rejections are known only for a source whose deliveries the broker counts.
         let sources = queue.failingSources.filter {
             $0.isCounted && $0.history.map(\.discarded).change(over: window) * 2 >= count
         }
         guard count >= minBurst, !sources.isEmpty else { return nil }
         let origins = sources.map { Origin(queue: $0.id.name, reason: .rejected, share: nil) }
+        let totalBeforeBurst = queue.latest.total - count
         return Self(count: count, perSecond: 0, origins: origins, forecast: nil).detection(
             .info, queue.object, with: sources.map(\.object),
-            lasted: queue.total.duration { $0 > queue.latest.total - count },
+            lasted: queue.total.duration { $0 > totalBeforeBurst },
             chart: (.ready, queue.total))
     }
 
     /// The source queues whose counters show that they lose messages. If there are none, the origin is assumed to be
     /// the only source queue, or is guessed from the error queue's name.
     private static func origins(of queue: QueueFacts, rate: Double, over window: Seconds) -> [Origin] {
-        /// The fraction of the source's traffic that `rate` amounts to; nil if no traffic was counted.
-        func share(_ rate: Double, of source: QueueFacts) -> Double? {
-            let traffic = max(
-                source.published.rate(over: window), source.history.map(\.firstDeliveries).rate(over: window))
-            if traffic > 0 { return min(1, rate / traffic) }
+        /// The fraction of the source's traffic that `failureRate` amounts to; nil if no traffic was counted.
+        func share(_ failureRate: Double, of source: QueueFacts) -> Double? {
+            let inflow = source.published.rate(over: window)
+            let outflow = source.history.map(\.firstDeliveries).rate(over: window)
+            let traffic = max(inflow, outflow)
+            if traffic > 0 { return min(1, failureRate / traffic) }
             // A source that was read only once has no rates yet. Report a share of 0, because nil would raise an alarm.
             return source.history.span == 0 ? 0 : nil
         }
@@ -96,6 +101,7 @@ struct DeadLettersArriving: ProblemRule {
         let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in
             guard let lossRate = source.discardRate ?? source.unreadRate else { return nil }
             let reason = lossReason(of: source)
+            // A source cannot account for more dead letters than arrive here.
             let sourceShare = share(min(lossRate, rate), of: source)
             return (rate: lossRate, origin: Origin(queue: source.id.name, reason: reason, share: sourceShare))
         }

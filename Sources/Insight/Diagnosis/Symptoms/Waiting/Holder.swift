@@ -34,8 +34,10 @@ struct Holder: Sendable {
                 queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
             return seconds >= (wasHolder ? facts.patience : limit(of: stall, queue))
         }
-        let longUncountedStalls = queue.uncountedStalls.filter {
-            $0.seconds >= max(facts.scaled(linkPatience), Habit.jobMargin * queue.usualUncountedHold)
+        // The broker does not count the deliveries to AMQP 1.0 links and MQTT clients, so they have their own limit.
+        let longUncountedStalls = queue.uncountedStalls.filter { stall in
+            let longestPlausibleJob = Habit.jobMargin * queue.usualUncountedHold
+            return stall.seconds >= max(facts.scaled(linkPatience), longestPlausibleJob)
         }
         let countedHolders = longStalls.map {
             Holder(client: $0.consumer.client, consumer: $0.consumer, held: $0.held, seconds: $0.seconds)
@@ -58,6 +60,7 @@ struct Holder: Sendable {
         if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
             limit = max(limit, facts.scaled(batchTime))
         }
+        // Until the first job is acknowledged, nothing shows how long a job takes.
         if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
         if let jobLimit = limitFromConnectionAge(of: stall, facts) { limit = max(limit, jobLimit) }
         return limit
@@ -125,9 +128,11 @@ struct Hoard: Sendable {
         guard queue.latest.unacked >= minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
             !queue.holdsScheduledTasks, let busiest = queue.busiestConsumer
         else { return nil }
+        // The channel's figure may include messages of other queues, so cap it at this queue's.
         let held = min(busiest.channel?.last?.unacked ?? 0, queue.latest.unacked)
         let otherConsumerCount = queue.consumers.count - 1
         let heldByOthers = queue.latest.unacked - held
+        // Compare with the average of the other consumers.
         let isLopsided = held >= minHeld && held >= imbalance * heldByOthers / otherConsumerCount
         let seconds = queue.history.duration { $0.unacked >= minHeld }
         return isLopsided && seconds >= queue.facts.patience ? (busiest, held, seconds) : nil

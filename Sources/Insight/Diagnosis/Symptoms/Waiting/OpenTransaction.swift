@@ -14,14 +14,16 @@ struct OpenTransaction: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.uncommitted.sorted { $0.key < $1.key }.compactMap { name, counts in
+            // `openTime` needs the broker's counters to notice every commit.
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
                 facts.hasCounters
             else { return nil }
             let openFor = openTime(counts, of: channel)
-            let isOld = age(of: counts, openFor: openFor, facts) >= facts.periods.trend
+            let isOld = estimatedAge(of: counts, openFor: openFor, facts) >= facts.periods.trend
             // A transaction that is already reported stays reported until it is committed or rolled back.
-            let isStillOpen = openFor > 0 && facts.isOpen(kind, client.object)
-            guard isOld || isStillOpen else { return nil }
+            let isAlreadyReported = facts.isOpen(kind, client.object)
+            let staysReported = isAlreadyReported && openFor > 0
+            guard isOld || staysReported else { return nil }
             return Self(
                 client: client, publishes: channel.info.messagesUncommitted.asCount,
                 acks: channel.info.acksUncommitted.asCount
@@ -31,7 +33,8 @@ struct OpenTransaction: ProblemRule {
     }
 
     /// Estimates a transaction's age. It is at least `openFor`, the time for which it has been seen without a commit.
-    private static func age(of uncommitted: Timeline<Int>, openFor: Seconds, _ facts: Facts) -> Seconds {
+    private static func estimatedAge(of uncommitted: Timeline<Int>, openFor: Seconds, _ facts: Facts) -> Seconds {
+        // The broker's figures may be sampled up to `lag` apart, so a shorter time gives no reliable rate.
         let growsSteadily = openFor >= facts.lag && uncommitted.growth(over: openFor) != nil
         guard growsSteadily else { return openFor }
         // The transaction may have begun before it was first seen. Work out how long it took to reach its current size.
@@ -48,7 +51,9 @@ struct OpenTransaction: ProblemRule {
                 return nil
             }
             let wasOpenAtFirstLook = counts.span >= facts.observed.readingSpan(of: .channels)
-            guard wasOpenAtFirstLook, openTime(counts, of: channel) >= counts.span else { return nil }
+            guard wasOpenAtFirstLook else { return nil }
+            let hasStayedOpen = openTime(counts, of: channel) >= counts.span
+            guard hasStayedOpen else { return nil }
             return Doubt(subject: client.object, lists: needs)
         }
     }

@@ -50,11 +50,12 @@ struct Standstill: Sendable {
     /// For how long the queue may make no progress before that is a standstill. A client that polls with `basic.get` is
     /// allowed longer while its schedule is unknown or it is working on a message.
     private static func allowedPause(of queue: QueueFacts, usualPause: Seconds) -> Seconds {
-        let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
-        // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
-        // this rule must.
+        let isOnlyPolled = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil
+        let isScheduleUnknown = isOnlyPolled && usualPause == 0
+        // `Holder` judges the long jobs of consumers. A client that holds a message from `basic.get` is not listed as a
+        // consumer, so its job is allowed for here.
         let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
-        let minIdle = queue.facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
+        let minIdle = queue.facts.scaled(isScheduleUnknown || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
         let usualJob = isHeldByPoller ? queue.history.usualHold : 0
         return max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
     }
@@ -75,21 +76,24 @@ struct Standstill: Sendable {
             return (seconds: quietTimes.reduce(upperBound, min), usual: queue.usualUncountedPause)
         }
         // If messages cannot expire, a queue that gets shorter must have had a consumer, even if no counter shows it.
-        // Ignore a drop of up to `jitter` messages, which sampling alone can cause.
+        // A dead-letter exchange suggests that the messages may have TTLs of their own.
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
+        // A late response with older figures makes the queue look shorter by what was published in between.
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
         // Unchanged counters prove a standstill only for as long as they have included every consumer. If they show
         // recent redeliveries, they evidently count the consumer, even one that leaves before it is listed.
         let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
-        let countersValidFor = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
+        let noConsumerMissedFor = max(queue.countedFor, queue.withoutConsumersFor)
+        let countersValidFor = isRetried ? .infinity : noConsumerMissedFor
         let idleFor = min(readyFor, progress.unchangedFor, sinceDrained, countersValidFor)
         return (seconds: idleFor, usual: progress.usualPause { $0 > 0 })
     }
 
-    /// Whether a known standstill continues. Browsing the queue does not end it, because that finishes no message.
+    /// Whether a known standstill continues.
     private static func isOngoing(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
         let patience = queue.facts.patience
+        // Without consumers, only settled messages count, because `progress` also rises when someone browses the queue.
         guard queue.hasConsumers else { return queue.latest.ready > 0 && queue.settled.change(over: patience) == 0 }
         // With consumers, the counters prove a lack of progress only if they include all of them.
         let hasUncountedConsumer = queue.record.consumers?.contains { !$0.isCounted } == true

@@ -29,10 +29,11 @@ struct StreamLag: ProblemRule {
                 retained: facts.observed.queues[reader.queue]?.latest?.total)
             // An offset that the broker does not report must not be mistaken for a reader that has stopped.
             let offsetUnchangedFor = reader.offset == nil ? 0 : offsets.unchangedFor
-            let isGrowing = isGrowing(lags, offsetUnchangedFor: offsetUnchangedFor, facts)
+            let isFallingBehind = isGrowing(lags, offsetUnchangedFor: offsetUnchangedFor, facts)
             let isOngoing = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
-            let isOvertaken = cause.isOvertaken && lags.span >= facts.lag
-            guard cause.lag >= minLag, isGrowing || isOngoing || isOvertaken else { return nil }
+            let samplingDelay: Seconds = facts.lag
+            let isSurelyOvertaken = cause.isOvertaken && lags.span >= samplingDelay
+            guard cause.lag >= minLag, isFallingBehind || isOngoing || isSurelyOvertaken else { return nil }
             return cause.detection(
                 cause.isOvertaken ? .critical : .warning, subject, lasted: lags.notFallenFor, chart: (.lag, lags))
         }
@@ -43,12 +44,12 @@ struct StreamLag: ProblemRule {
     private static func isGrowing(_ lags: Timeline<Int>, offsetUnchangedFor: Seconds, _ facts: Facts) -> Bool {
         // A reader that is far behind has been falling behind since before it was first seen, so a short window can
         // be enough.
-        let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
-            $0 >= facts.lag
-        }
+        let shortWindow = min(lags.span, facts.periods.recent)
+        let samplingDelay: Seconds = facts.lag
+        let windows = [shortWindow, facts.patience, facts.periods.trend].filter { $0 >= samplingDelay }
         return windows.contains { window in
-            // If the reader has not moved, any rise counts. Otherwise the lag must have risen throughout the window,
-            // because the statistics may repeat a sample.
+            // The statistics may repeat a sample, so a rise alone proves growth only if the reader has not moved.
+            // Otherwise the lag must have risen throughout the window.
             let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
             guard let growth, growth > 0 else { return false }
             // At this rate the current lag took `lag * window / growth` seconds to build up. Check whether that exceeds

@@ -52,8 +52,9 @@ struct WorkWaits: ProblemRule {
     /// in transit, so they count as stuck only if their number has stopped falling.
     private static func keptBackTime(of queue: QueueFacts) -> Seconds? {
         guard (queue.record.info?.messagesDeadLettered ?? 0) > 0 else { return nil }
-        let keptBackCount = queue.history.map(\.keptBack)
-        let stuckFor = min(keptBackCount.notFallenFor, keptBackCount.duration { $0 > 0 })
+        let countHistory = queue.history.map(\.keptBack)
+        let aboveZeroFor = countHistory.duration { $0 > 0 }
+        let stuckFor = min(countHistory.notFallenFor, aboveZeroFor)
         return stuckFor >= queue.facts.periods.recent ? stuckFor : nil
     }
 
