@@ -57,7 +57,8 @@ extension Row {
         // A node keeps its own description, which is more detailed than that of its problem.
         guard ref.panel != .nodes else { return self }
         var row = self
-        row.words = problems.prefix(2).map(\.sentence).joined(separator: " ")
+        let maxDescribedProblems = 2
+        row.words = problems.prefix(maxDescribedProblems).map(\.sentence).joined(separator: " ")
         row.role = severity.role
         row.isUrgent = true
         return row

@@ -44,9 +44,8 @@ extension ConsoleState {
         case .undo: askUndo()
         case .stopMove: return stopActivity()
         case .pause:
-            // In a replay, the key pauses or resumes the playback. In any case, it returns to live data if the screen
-            // shows an earlier state, and otherwise pauses or resumes the polling.
             playback?.isPlaying.toggle()
+            // If the screen shows an earlier state, the key returns to live data. If not, it pauses or resumes polling.
             let wasShowingPast = leavePast()
             return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]
         case .past, .future: travel(action == .past ? -1 : 1)

@@ -38,6 +38,7 @@ extension ConsoleState {
             return "you are viewing past data; press \(keyName(of: .pause)) for live data"
         }
         if let refusal = majorityRefusal(of: action) { return refusal }
+        // The same action also stops waiting for a change whose result is unknown.
         if action == .stopMove, activities.isEmpty, unknownResults.isEmpty {
             return "no move, tail or drill is running"
         }

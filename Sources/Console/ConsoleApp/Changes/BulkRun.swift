@@ -49,7 +49,7 @@ struct BulkRun: Sendable {
             // An undo is about one object. Any other run may cover several queues, so say which one has failed.
             let queuePrefix = undo == nil ? "\(order.from.name): " : ""
             recordFailure(queuePrefix + tally.summary(for: order))
-            // If lines of the file remain to be restored, the undo is offered again and resumes there.
+            // If this run is an undo and lines of its file remain, it is offered again and resumes there.
             isRestored = tally.nextLine == nil
         case .success(.converted(let conversion)):
             let summary = "\(conversion.names.queue.name): \(conversion.words)"
@@ -70,8 +70,9 @@ struct BulkRun: Sendable {
         if error.leavesResultUnknown { stop(because: "the last result is unknown") }
         // An undo recreates its object in the first change, and restores any messages in a long-running one (a job). If
         // either of these fails, stop, because the later changes depend on it.
-        let isRestoringStep = done == 1 || sent?.job != nil
-        if undo != nil, isRestoringStep {
+        let isFirstChange = done == 1
+        let isJob = sent?.job != nil
+        if undo != nil, isFirstChange || isJob {
             isRestored = false
             stop()
         }

@@ -27,7 +27,8 @@ extension ConfirmDialog: ConsoleDialog {
         case .confirmed:
             // If the broker refuses the change, the form that led here opens again.
             if state.sentForm?.mutation == mutation { state.sentForm?.isAwaited = true }
-            return state.send(confirmed)
+            let confirmedMutation = self.confirmed
+            return state.send(confirmedMutation)
         }
         return []
     }
@@ -76,8 +77,12 @@ extension ConfirmDialog: ConsoleDialog {
         let isNameRequired = focusOrder.contains(.name)
         guard isNameRequired else { return [] }
         let words = mutation.words
-        let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
-        let request = typingReason == .always ? "Type" : "\(reason): type"
+        let request =
+            switch typingReason {
+            case .always?: "Type"
+            case .manyMessages?: "Many messages: type"
+            case .unknown?, nil: "No message count yet: type"
+            }
         // Spell out the name only if it is not obvious from the title above.
         let isNameObvious = mutation.target.name == words.title || words.isAboutQueue
         let whatToType = isNameObvious ? "the \(words.noun)'s name" : mutation.target.name

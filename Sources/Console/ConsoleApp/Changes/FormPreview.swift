@@ -48,7 +48,8 @@ extension ConsoleState {
         let wasShownLongEnough = age >= .confirmDelay
         guard wasShownLongEnough else { return false }
         // An unknown number of lost messages (nil) also counts as a possible deletion.
-        let mayDelete = radius.lostMessages != 0 || radius.effects.lostMessages > 0
+        let mayDeleteDirectly = radius.lostMessages != 0
+        let mayDelete = mayDeleteDirectly || radius.effects.lostMessages > 0
         let isSubmitButtonFocused = form.focus == form.submit
         return isSubmitButtonFocused || !mayDelete
     }

@@ -7,13 +7,13 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension StatusMessage {
-    /// A warning about message moves that an earlier run of the console left unfinished, because it was killed.
+    /// Reports as failed the message moves that an earlier run of the console left unfinished, because it was killed.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
         let maxDestinationWidth = 40
-        let warnings = moves.map { move in
+        let descriptions = moves.map { move in
             move.interruption(shortening: { destination in TextWidth.cutMiddle(destination, maxDestinationWidth) })
         }
-        return StatusMessage(outcome: .failed, text: warnings.joined(separator: "; "))
+        return StatusMessage(outcome: .failed, text: descriptions.joined(separator: "; "))
     }
 
     static func pending(_ mutation: Mutation) -> StatusMessage {

@@ -19,8 +19,10 @@ enum Chrome {
     /// may be a message move, a drill or a tail, and a move takes precedence.
     private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         guard let line = state.activityLine else { return }
-        let text = TextWidth.cutEnd(line, canvas.size.columns - 6)
-        canvas.put(" \(text) ", .title, column: 2, row: row)
+        let margin = 2
+        let spacesAroundText = 2
+        let text = TextWidth.cutEnd(line, canvas.size.columns - 2 * margin - spacesAroundText)
+        canvas.put(" \(text) ", .title, column: margin, row: row)
     }
 
     private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
@@ -52,7 +54,9 @@ extension ConsoleState {
         // A very short screen has no line for the progress of a move, so the progress replaces the status message.
         let hasActivityRow = ChromeLayout(size).activity != nil
         if !hasActivityRow, !isSnapshot, let progress = progressOfMove {
-            return [Footnote(TextWidth.cutEnd(progress, size.columns - 2), .title), unknownResultNote].compactMap { $0 }
+            let margin = 1
+            let progressNote = Footnote(TextWidth.cutEnd(progress, size.columns - 2 * margin), .title)
+            return [progressNote, unknownResultNote].compactMap { $0 }
         }
         let tourNote = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
         var status = shownStatus

@@ -30,6 +30,9 @@ extension Header {
             [.addresses, .details, .words, .product], shortest,
         ]
         static let shortest: Brevity = [.addresses, .details, .words, .product, .user]
+
+        /// Whether a part is left out or shortened.
+        func omits(_ part: Brevity) -> Bool { contains(part) }
     }
 
     /// Once live data is this old, the header shows its age.
@@ -74,14 +77,14 @@ extension Header {
             return Piece(text: " \(context.name) ", role: color.role, isBadge: true)
         }
         let endpoint = state.monitor.endpoint
-        let address = brevity.contains(.details) ? String(endpoint.split(separator: "://").last ?? "") : endpoint
+        let address = brevity.omits(.details) ? String(endpoint.split(separator: "://").last ?? "") : endpoint
         return Piece(text: embeddedName(state, brevity) ?? address, role: .title)
     }
 
     /// On a narrow screen, the header names the embedded broker by its product title instead of its address. Returns
     /// that title; nil on a wider screen, for any other broker, and for a configured context.
     private static func embeddedName(_ state: ConsoleState, _ brevity: Brevity) -> String? {
-        guard state.isEmbedded, state.configuredContext == nil, brevity.contains(.details) else { return nil }
+        guard state.isEmbedded, state.configuredContext == nil, brevity.omits(.details) else { return nil }
         return state.monitor.capabilities?.productTitle
     }
 
@@ -97,16 +100,16 @@ extension Header {
         let monitor = state.monitor
         if monitor.releases.count > 1 {
             let text =
-                brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
+                brevity.omits(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
             return Piece(text: text, role: .warning)
         }
         let isProductShownAsName = embeddedName(state, brevity) != nil
-        guard let broker = monitor.capabilities, !isProductShownAsName, !brevity.contains(.product) else { return nil }
+        guard let broker = monitor.capabilities, !isProductShownAsName, !brevity.omits(.product) else { return nil }
         return Piece(text: broker.productTitle, role: .dim)
     }
 
     private static func userPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
-        guard let user = state.monitor.capabilities?.user, !brevity.contains(.user) else { return nil }
+        guard let user = state.monitor.capabilities?.user, !brevity.omits(.user) else { return nil }
         return Piece(text: user.name, role: .dim)
     }
 
@@ -121,9 +124,9 @@ extension Header {
     }
 
     /// An additional address. For a configured context it is the endpoint's address, because the header otherwise shows
-    /// only the context's name. For the embedded broker it is the AMQP address.
+    /// only the context's name. Otherwise it is the AMQP address of the embedded broker; nil for a remote one.
     private static func extraAddressPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
-        guard !brevity.contains(.addresses) else { return nil }
+        guard !brevity.omits(.addresses) else { return nil }
         let address = state.configuredContext == nil ? state.ownAMQPAddress : state.monitor.endpoint
         return address.map { Piece(text: $0, role: .dim) }
     }
@@ -133,7 +136,7 @@ extension Header {
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
         let monitor = state.monitor
         let verdict = state.verdict
-        let isShort = brevity.contains(.words)
+        let isShort = brevity.omits(.words)
         let nodeProblems = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
         let isAnswering = monitor.status == .live || monitor.status == .stale
         // Nodes that are polled individually can reveal problems even while the endpoint does not answer.
@@ -166,7 +169,8 @@ extension Header {
         let countText =
             nodeProblems.allSatisfy { $0.kind == .alarm }
             ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
-        let severalProblemsText = state.monitor.cluster.absentNodes ?? countText
+        let absentNodesText = state.monitor.cluster.absentNodes
+        let severalProblemsText = absentNodesText ?? countText
         let summary = nodeProblems.count == 1 ? firstProblemText : severalProblemsText
         return Piece(text: "\(severity.sign) \(summary)", role: severity.role)
     }
@@ -188,7 +192,8 @@ extension Header {
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
         let ageText = state.dataAge.age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
-            let time = state.clock.time(state.monitor.wallClock + playback.position / .seconds(1))
+            let monitorStart = state.monitor.wallClock
+            let time = state.clock.time(monitorStart + playback.position / .seconds(1))
             return Piece(
                 text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
         }
@@ -223,7 +228,7 @@ extension Header {
         guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
         // With a long refresh interval, data can be old without being stale.
         if let age, age >= oldAge { return Piece(text: "● live,\(ageText) old", role: .text) }
-        let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
+        let interval = brevity.omits(.details) ? "" : " " + Figures.interval(state.freshness.interval)
         return Piece(text: "● live" + interval, role: .good)
     }
 }

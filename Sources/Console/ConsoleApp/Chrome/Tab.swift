@@ -33,6 +33,7 @@ struct Tab {
         // If leaving out the least needed tabs is not enough, drop the others from the right.
         let removalOrder: [PanelID] = leastNeeded + PanelID.allCases.reversed()
         for panel in removalOrder where panel != state.panel && totalWidth() > width {
+            // The action that opens a panel is named after that panel.
             tabs.removeAll { $0.action.name == panel.name }
         }
         var previousEnd = 0

@@ -43,6 +43,7 @@ extension Command {
         let rest = text.dropFirst(name.count).drop(while: \.isWhitespace)
         // Trim the trailing whitespace.
         let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
+        // As in vi, `:q!` quits without asking.
         if name == "q!", argument.isEmpty { return .quitNow }
         let entry = try CommandTable.entry(named: String(name))
         let action = Action.named(entry.name)

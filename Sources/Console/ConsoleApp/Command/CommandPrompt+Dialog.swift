@@ -61,8 +61,9 @@ extension CommandPrompt: ConsoleDialog {
     /// Draws as many options as fit, so that the current one is visible.
     private func drawOptions(_ options: [String], current: Int?, row: Int, _ canvas: inout Canvas) {
         let gap = 2
+        let margin = 1
         let labels = options.map(Self.shortOption)
-        let availableWidth = canvas.size.columns - 2
+        let availableWidth = canvas.size.columns - 2 * margin
         var firstVisible = 0
         func width(_ range: ClosedRange<Int>) -> Int {
             let textWidth = labels[range].reduce(0) { $0 + TextWidth.of($1) }
@@ -71,9 +72,9 @@ extension CommandPrompt: ConsoleDialog {
         if let current {
             while firstVisible < current, width(firstVisible...current) > availableWidth { firstVisible += 1 }
         }
-        var column = 1
+        var column = margin
         for (index, label) in labels.enumerated().dropFirst(firstVisible) {
-            guard column + TextWidth.of(label) <= canvas.size.columns - 1 else { break }
+            guard column + TextWidth.of(label) <= canvas.size.columns - margin else { break }
             column += canvas.put(label, index == current ? .key : .dim, column: column, row: row) + gap
         }
     }

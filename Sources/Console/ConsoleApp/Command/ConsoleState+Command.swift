@@ -99,7 +99,8 @@ extension ConsoleState {
     }
 
     private mutating func unlock(_ name: String) {
-        let hasNoLock = !writeGuard.lock.isClosed(at: now) && writeGuard.lock.openFor(at: now) == nil
+        let isTemporarilyOpen = writeGuard.lock.openFor(at: now) != nil
+        let hasNoLock = !writeGuard.lock.isClosed(at: now) && !isTemporarilyOpen
         if writeGuard.isReadOnly {
             status = .note("a read-only console cannot be unlocked")
         } else if hasNoLock {

@@ -12,9 +12,10 @@ extension ConsoleState {
 
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
-        let matchesByPanel = action.panelsForNameLookup.map { loadedObjects(named: name, in: $0) }
-        let loadedMatches = matchesByPanel.first { !$0.isEmpty }
-        let matches = loadedMatches ?? action.panelsForNameLookup.compactMap { unlistedObject(named: name, in: $0) }
+        let panels = action.panelsForNameLookup
+        // The first panel that has loaded an object of this name decides. Failing that, the object may be unlisted.
+        let loadedMatches = panels.map { loadedObjects(named: name, in: $0) }.first { !$0.isEmpty }
+        let matches = loadedMatches ?? panels.compactMap { unlistedObject(named: name, in: $0) }
         guard let target = matches.first else { return refuseUnknownName(name, for: action) }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.

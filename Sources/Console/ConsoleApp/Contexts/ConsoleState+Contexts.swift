@@ -95,8 +95,9 @@ extension ConsoleState {
         }
         self.opening = nil
         status = .note("Still on \(contextName)")
-        // Escape and ctrl-c only cancel the wait. The other keys for quit and suspend then also perform their action.
-        guard key != .escape, key != .control("c"), let action else { return [] }
+        let onlyCancels = key == .escape || key == .control("c")
+        // Any other key that gets here goes on to quit or suspend, as it usually does.
+        guard !onlyCancels, let action else { return [] }
         return perform(action)
     }
 
@@ -115,8 +116,8 @@ extension ConsoleState {
     }
 
     private mutating func askForLogin(to label: ContextLabel, user: String?, after failure: EndpointError) {
-        // If no user was given, Warren has tried `guest`, which most brokers refuse. Do not report that as a wrong
-        // password.
+        // Report a wrong password only if the user's own login was tried. Without a password, no request was sent.
+        // Without a user, Warren has tried `guest`, which most brokers refuse.
         let isRefused = failure != .passwordMissing && user != nil
         status = nil
         dialog = Form.login(
@@ -130,11 +131,13 @@ extension ConsoleState {
         _ = leavePast()
         closeDialog()
         status = nil
+        // A refusal that arrives later must not reopen the form.
         sentForm?.isAwaited = false
         others = OtherBrokers()
         bell = nil
         let stopEffects = activities.filter(\.stopsOnSwitch).flatMap { apply($0.stop) }
-        return stopEffects + (panel == .contexts ? show(panelBeforeContexts) : [])
+        let leaveContextListEffects: [Effect] = panel == .contexts ? show(panelBeforeContexts) : []
+        return stopEffects + leaveContextListEffects
     }
 
     /// Puts this state on the screen in place of another. It inherits only what belongs to the user and the terminal.

@@ -21,6 +21,7 @@ extension Form {
             if login.password.isEmpty { throw Problem(.password, "type the password") }
             return { _ in [.switchContext(label.name, login)] }
         }
+        // On the first attempt `refusal` is nil, and the form shows no error.
         var form = blankForm.refused(refusal, at: state.now)
         form.changesBroker = false
         // If the user name is already known, start in the password field.

@@ -32,9 +32,10 @@ struct ActionMenu: ConsoleDialog {
     static func panels(_ state: ConsoleState) -> ActionMenu {
         let hiddenPanels = state.hiddenPanels
         let availablePanels = PanelID.allCases.filter { !hiddenPanels.contains($0) }
-        let panels = availablePanels.filter { $0.key == nil } + availablePanels.filter { $0.key != nil }
+        func hasTab(_ panel: PanelID) -> Bool { panel.key != nil }
+        let panels = availablePanels.filter { !hasTab($0) } + availablePanels.filter(hasTab)
         // Start on the open panel if it has no tab, and otherwise on the first line.
-        let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
+        let cursor = hasTab(state.panel) ? nil : panels.firstIndex(of: state.panel)
         return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
     }
 

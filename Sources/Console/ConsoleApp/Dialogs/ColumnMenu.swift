@@ -33,6 +33,7 @@ struct ColumnMenu: ConsoleDialog {
         case .left, "h", "K": next.moveColumn(by: -1)
         case .right, "l", "J": next.moveColumn(by: 1)
         case "r":
+            // Reset the panel to its default columns.
             state.preferences.columns[state.panel.name] = nil
             state.dialog = ColumnMenu(state)
             return []

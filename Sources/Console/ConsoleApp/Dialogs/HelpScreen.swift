@@ -19,6 +19,8 @@ struct HelpScreen: ConsoleDialog {
 
     /// The box has a border and a blank column on each side.
     private static let borderColumns = 4
+    /// An entry is indented by this many columns below its heading.
+    private static let entryIndent = 1
     private static let maxInnerWidth = 100
     private static let maxKeyWidth = 16
 
@@ -71,14 +73,18 @@ struct HelpScreen: ConsoleDialog {
         // The box leaves the header and the footer free.
         let area = Rect(column: (size.columns - boxWidth) / 2, row: 1, columns: boxWidth, rows: size.rows - 2)
         canvas.putBox("Keys: \(state.keyScope.title)", in: area, hidden: lines.count - rows(in: size))
+        let innerColumn = area.column + Self.borderColumns / 2
         if let search {
-            canvas.put("/", .key, column: area.column + 2, row: area.row + 1, on: .dialog)
-            canvas.put(field: search, column: area.column + 4, row: area.row + 1, width: innerWidth - 2)
+            let searchRow = area.row + 1
+            let promptWidth = "/ ".count
+            canvas.put("/", .key, column: innerColumn, row: searchRow, on: .dialog)
+            canvas.put(
+                field: search, column: innerColumn + promptWidth, row: searchRow, width: innerWidth - promptWidth)
         }
         let bottomBorder = area.endRow - 1
         let firstRow = bottomBorder - rows(in: size)
         for (row, line) in zip(firstRow..<bottomBorder, lines) {
-            Self.drawLine(line, column: area.column + 2, row: row, keyWidth: keyWidth, &canvas)
+            Self.drawLine(line, column: innerColumn, row: row, keyWidth: keyWidth, &canvas)
         }
     }
 
@@ -87,8 +93,8 @@ struct HelpScreen: ConsoleDialog {
         switch line {
         case .head(let text): canvas.put(text, .header, column: column, row: row, on: .dialog)
         case .item(let keys, let text, let isBarred):
-            canvas.put(keys, .key, column: column + 1, row: row, width: keyWidth - 1, on: .dialog)
-            canvas.put(text, isBarred ? .dim : .dialog, column: column + 1 + keyWidth, row: row, on: .dialog)
+            canvas.put(keys, .key, column: column + entryIndent, row: row, width: keyWidth - 1, on: .dialog)
+            canvas.put(text, isBarred ? .dim : .dialog, column: column + entryIndent + keyWidth, row: row, on: .dialog)
         case .empty: break
         }
     }
@@ -111,7 +117,7 @@ struct HelpScreen: ConsoleDialog {
             if items.isEmpty { continue }
             if !lines.isEmpty { lines.append(.empty) }
             lines.append(.head(section.title))
-            lines += items.flatMap { wrappedLines(of: $0, textWidth: inside - keyWidth - 1) }
+            lines += items.flatMap { wrappedLines(of: $0, textWidth: inside - entryIndent - keyWidth) }
         }
         guard lines.isEmpty else { return lines }
         let hint = Spelling.didYouMean(search, among: Action.all.map(\.name))
@@ -148,9 +154,9 @@ struct HelpScreen: ConsoleDialog {
         let panelActions = (state.keyScope.isDetail ? [] : [Action.open]) + state.keyScope.panelActions
         let commonActions = state.shownActions.filter { !panelActions.contains($0) }
         let listing = state.panel.listing
-        var sections: [Section] = [
-            ("Here", items(panelActions.filter { $0.group != .list } + panelActions.filter { $0.group == .list }))
-        ]
+        let listActions = panelActions.filter { $0.group == .list }
+        let otherActions = panelActions.filter { $0.group != .list }
+        var sections: [Section] = [("Here", items(otherActions + listActions))]
         if state.keyScope.isList, let column = state.sortColumn.flatMap({ listing?.columns[$0] }) {
             sections.append(("Sorted by", terms([(column.title, column.meaning)])))
         }

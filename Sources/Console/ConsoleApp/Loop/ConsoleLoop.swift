@@ -119,6 +119,7 @@ final class ConsoleLoop {
     /// of a queue to stop. Then it saves each broker's events and preferences.
     private func finish() {
         let brokers = [visibleBroker] + hiddenBrokers
+        // Start collecting warnings, because the user will not see them on the screen any more.
         unseenWarnings = []
         // Stop waiting for a context that is being opened, so that its answer cannot switch brokers now.
         visibleBroker.state.opening = nil
@@ -132,6 +133,7 @@ final class ConsoleLoop {
         // Requeueing browsed messages, or ending a move or a drill, may take longer than an ordinary change.
         let needsLongWait = brokers.contains { broker in
             let browsesQueue = broker.state.feed?.isQueue == true
+            // Moves and drills are the activities that do not stop when the user switches to another broker.
             return browsesQueue || broker.state.activities.contains { !$0.stopsOnSwitch }
         }
         let deadline = ContinuousClock.now + (needsLongWait ? Self.jobWait : Self.changeWait)

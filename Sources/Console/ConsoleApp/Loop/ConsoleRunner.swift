@@ -105,7 +105,7 @@ struct Session {
     /// Whether another page of queues was requested from the monitor, and the monitor has not sent a new state yet.
     var awaitsPage = false
     /// The preferences as they were last saved. It is set only while there are unsaved changes, and is nil otherwise.
-    var savedPreferences: Preferences?
+    var preferencesBeforeChanges: Preferences?
 
     private var terminalSession: TerminalSession? { screen.map { TerminalSession(screen: $0, mailbox: mailbox) } }
 
@@ -122,7 +122,9 @@ struct Session {
         let oldPreferences = state.preferences
         let effects = state.update(event, at: client.now)
         // At the first unsaved change, remember the old preferences, so that `save` can write only the differences.
-        if state.preferences != oldPreferences, savedPreferences == nil { savedPreferences = oldPreferences }
+        if state.preferences != oldPreferences, preferencesBeforeChanges == nil {
+            preferencesBeforeChanges = oldPreferences
+        }
         for effect in effects { run(effect, &state) }
         save(&state)
     }
@@ -131,7 +133,7 @@ struct Session {
     private mutating func updateBookkeeping(for event: ConsoleEvent) {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
-        // A purge that keeps a copy moves the messages to a file, so its result is `.moved`.
+        // Report a completed purge that kept a copy. It moved the messages to a file, so its result is `.moved`.
         if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
             mutation.kind == .purge
         {
@@ -145,7 +147,7 @@ struct Session {
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
         // Saving the preferences blocks on the disk, so it waits until the user stops typing.
         let isUserIdle = state.now - state.inputAt >= ConsoleState.restTime
-        if isLast || isUserIdle, let oldPreferences = savedPreferences.take() {
+        if isLast || isUserIdle, let oldPreferences = preferencesBeforeChanges.take() {
             state.savePreferences(since: oldPreferences, to: PreferencesFile(beside: actionLog))
         }
         do {
@@ -194,8 +196,8 @@ struct Session {
     private mutating func runEditor(on text: [UInt8], isJSON: Bool, _ state: inout ConsoleState) {
         guard let screen else { return }
         let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
-        // Do not post the edited text to the mailbox. An event that came before it would make the message browser think
-        // that the user had been idle while editing.
+        // Apply the result at once, because it records that the user is back. If an event in the mailbox came first,
+        // the message browser would count the time in the editor as idle.
         update(&state, .edited(result))
         mailbox.post(.resize(screen.size))
     }
@@ -270,6 +272,7 @@ struct Session {
         }
         for job in jobs.values { job.cancel() }
         workers.close()
+        // Do not notify the user of new problems while the console is ending.
         state.bell = nil
     }
 }

@@ -31,8 +31,9 @@ enum Editor {
 
     /// Runs the editor on a file and blocks the thread until it exits. Returns nil if it succeeded.
     private static func run(on file: URL) -> UserCommand.Failure? {
-        // The variable may include arguments, as in "code --wait". SIGTSTP is ignored, because no shell could resume an
-        // editor that was stopped with ctrl-z.
+        // The variable may include arguments, as in "code --wait", so `eval` parses it. The file's path is `$1`, which
+        // is quoted twice to stay one word. SIGTSTP is ignored, because no shell could resume an editor that was
+        // stopped with ctrl-z.
         let script = #"trap '' TSTP; eval "exec ${VISUAL:-${EDITOR:-vi}}" '"$1"'"#
         let command = UserCommand(
             words: ["/bin/sh", "-c", script, "sh", file.path(percentEncoded: false)], limit: timeLimit,

@@ -26,6 +26,7 @@ extension ConsoleState {
     /// a short screen, the footnotes are drawn over the panel instead, unless they show the welcome message.
     func panelArea(on size: Size) -> Rect {
         let layout = ChromeLayout(size)
+        // Only a short screen has no activity row.
         let isShortScreen = layout.activity == nil
         if isShortScreen, !showsWelcome { return layout.panel }
         let footnoteRows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }

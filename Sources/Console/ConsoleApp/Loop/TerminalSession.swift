@@ -9,7 +9,8 @@ struct TerminalSession {
     let screen: Screen
     let mailbox: Mailbox<ConsoleEvent>
 
-    /// Converts terminal input to a console event. The caller must handle `.terminate` itself.
+    /// Converts terminal input to a console event. The caller must handle `.terminate` itself: the event that is
+    /// returned for it is only a placeholder.
     func event(for input: InputEvent) -> ConsoleEvent {
         switch input {
         case .key(let key): .key(key)
@@ -17,6 +18,7 @@ struct TerminalSession {
         case .mouse(let mouse): .mouse(mouse)
         case .resize(let size): .resize(size)
         case .suspend: .suspendAsked
+        // The terminal may have been resized while the process was suspended.
         case .resumed, .terminate: .resize(screen.size)
         }
     }

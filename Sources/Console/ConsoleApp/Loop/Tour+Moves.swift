@@ -37,18 +37,15 @@ extension Tour.Step {
             return isDialogOfStep ? move(in: dialog) : "press esc"
         }
         // First tell the user to return to live data, and to close the message browser if this step does not need it.
-        if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause, state) }
+        let showsLiveData = state.past.shownTime == nil && !state.monitor.isPaused
+        if !showsLiveData { return press(.pause, state) }
         if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back, state) }
         if isBusy(state) { return "wait" }
         // The node has been restarted, but the step is done only when it is serving again.
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
         // Messages that the message browser holds can be neither moved nor purged, so stop the browser first.
-        if let feed = state.feed, feed.isActive, feed.isQueue, state.panel != .messages,
-            isTarget(.queue(feed.order.target), state)
-        {
-            return press(.stopMove, state)
-        }
+        if state.panel != .messages, isTargetHeldByBrowser(state) { return press(.stopMove, state) }
         if isAimedAtTarget(state), state.refusal(of: action) == nil { return press(action, state) }
         return moveTowardsTarget(state)
     }
@@ -105,7 +102,8 @@ extension Tour.Step {
 
     /// Whether this step's action would apply to the step's object if the user ran it now.
     private func isAimedAtTarget(_ state: ConsoleState) -> Bool {
-        // In these three cases, the selection does not matter.
+        // The selection does not matter in three cases: any node may be crashed, the Failover panel finds the node to
+        // restart by itself, and the browser already shows the right queue.
         if self == .crash { return true }
         if self == .restart, state.panel == .failover { return true }
         if isBrowsing(state) { return true }
@@ -118,6 +116,13 @@ extension Tour.Step {
     private func isBrowsing(_ state: ConsoleState) -> Bool {
         guard self == .sendBack, state.panel == .messages, let feed = state.feed else { return false }
         return feed.isActive && feed.isQueue && feed.order.target == Tour.deadLetters
+    }
+
+    /// Whether the message browser is at work on the queue that is this step's object.
+    private func isTargetHeldByBrowser(_ state: ConsoleState) -> Bool {
+        guard let feed = state.feed, feed.isActive, feed.isQueue else { return false }
+        let browsedQueue = feed.order.target
+        return isTarget(.queue(browsedQueue), state)
     }
 
     /// The row of the step's object in the open list; nil in another panel, and if the list lacks it.
@@ -170,7 +175,8 @@ extension Tour.Step {
             let isTypingName = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
             return isTypingName ? "type \(Tour.unbound.queue)" : "press esc"
         }
-        if form.focus == form.cancel { return "press tab" }
+        let isOnCancelButton = form.focus == form.cancel
+        if isOnCancelButton { return "press tab" }
         return form.problem == nil ? "press enter" : "press esc"
     }
 
@@ -178,10 +184,11 @@ extension Tour.Step {
     /// to submit the form.
     private static func move(inMoveForm form: Form) -> String {
         if sendsToOrigin(form) { return form.focus == form.cancel ? "press tab" : "press enter" }
-        // If more than the target type is wrong, the quickest fix is to cancel and start a new form.
+        // Something is still wrong. If it is not just the target type, the quickest fix is to start a new form.
         let hasTypedTarget = !form.fields[.target].text.isEmpty
-        let isTargetTypeRight = form.fields[.targetType].chosen(Form.TargetType.self) == .origin
-        if hasTypedTarget || isTargetTypeRight { return "press esc" }
+        let isOriginChosen = form.fields[.targetType].chosen(Form.TargetType.self) == .origin
+        let isAnotherFieldWrong = hasTypedTarget || isOriginChosen
+        if isAnotherFieldWrong { return "press esc" }
         return form.focused?.key == .targetType ? "press space" : "press tab"
     }
 

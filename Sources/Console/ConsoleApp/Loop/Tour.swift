@@ -69,7 +69,7 @@ struct Tour: Sendable {
     }
 
     /// The row to select for the current step. It is returned only once, when the open list first contains the step's
-    /// object. After that, the tour leaves the selection to the user.
+    /// object and no dialog is open. After that, the tour leaves the selection to the user.
     mutating func rowToSelect(_ state: ConsoleState) -> Int? {
         guard let step = step(state), step != stepWithSelectedRow, state.dialog == nil, let row = step.row(state) else {
             return nil
@@ -103,7 +103,9 @@ struct Tour: Sendable {
         if ackCount > 0 { done.insert(.free) }
         // Skip the step if the user has purged or deleted the dead letters, because none are left to send back.
         let listsAllQueues = page.items.count == page.totalCount
-        let hasNoDeadLetters = queue(Self.deadLetters).map { $0.messages == 0 } ?? listsAllQueues
+        let deadLetterQueue = queue(Self.deadLetters)
+        let isDeleted = deadLetterQueue == nil && listsAllQueues
+        let hasNoDeadLetters = isDeleted || deadLetterQueue?.messages == 0
         if hasNoDeadLetters, step(state) == .sendBack { done.insert(.sendBack) }
     }
 

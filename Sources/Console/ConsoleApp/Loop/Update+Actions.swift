@@ -70,7 +70,7 @@ extension ConsoleState {
         pageRequest.vhost = vhost
         pageRequest.page = 1
         for panel in PanelID.allCases where panel.type.isPerVhost { self[panel].opened = nil }
-        // Forget the way back, which may lead to objects of the old vhost.
+        // Recording a direct step clears the way back, which may lead to objects of the old vhost.
         trail.record(.direct, from: panel, to: panel)
         monitor.forgetLists()
         updateRows()
@@ -102,7 +102,8 @@ extension ConsoleState {
     /// Why a confirmed change must not be sent after all; nil if it may be sent. While the dialog was open, the broker
     /// may have been locked again or the cluster may have lost its majority.
     private func refusalToSend(_ mutation: Mutation) -> String? {
-        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+        let dialogAction = lastAction
+        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? dialogAction.flatMap(majorityRefusal) {
             return "\(mutation.words.verb): \(refusal)"
         }
         if unknownResults.contains(where: { $0.mutation == mutation }) {
@@ -156,13 +157,14 @@ extension ConsoleState {
         // Suspending asks only if the embedded broker may have clients or messages. Quitting asks whenever there is an
         // embedded broker.
         if way == .suspend, lossOnQuit == nil { return [.suspend] }
-        if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }
+        let hasEmbeddedBroker = isEmbedded || others.hasEmbedded
+        if way == .quit, !hasEmbeddedBroker { return [.quit] }
         dialog = LeaveQuestion(way: way, openedAt: now)
         return []
     }
 
     /// Prepares for exit by stopping any bulk change, so that no further step is sent. Returns the name of the confirm
-    /// probe if one is still running.
+    /// probe if one is still running, in which case the caller must stop it.
     mutating func prepareToExit() -> QueueID? {
         stopBulk()
         // Use the live state, because the screen may show a time before the probe was started.

@@ -59,6 +59,7 @@ extension ConsoleState {
         } else if let column = listing.sortKeys[key].column {
             isDescending = listing.columns[column].kind != .text
         } else {
+            // No column shows this key, so there is no kind to go by.
             isDescending = false
         }
         preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].id, descending: isDescending)

@@ -32,6 +32,7 @@ extension ConsoleState {
         // Merge the changes into one mutation, so that a single request reads all their side effects.
         var combinedChange = firstChange
         combinedChange.changes = question.mutations.flatMap(\.changes)
+        // The first change's description covers only its own object, so replace it with the details of all the plans.
         combinedChange.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
         return [.reread(ticket, combinedChange)]
@@ -40,6 +41,7 @@ extension ConsoleState {
     /// Asks for confirmation to undo the last change that can be undone.
     mutating func askUndo() {
         guard let undo = undoable.last else { return }
+        // The selected row stays selected, even if the list is reordered meanwhile.
         list.keepSelection()
         if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(self) }).first {
             status = .note("undo: \(refusal)")
@@ -53,7 +55,8 @@ extension ConsoleState {
     /// counts that the user saw are too old.
     fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
         let verb = bulk.button.lowercased()
-        if let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+        let dialogAction = lastAction
+        if let refusal = writeGuard.refusal(at: now) ?? dialogAction.flatMap(majorityRefusal(of:)) {
             status = .note("\(bulk.button): \(refusal)")
             return []
         }
@@ -66,8 +69,8 @@ extension ConsoleState {
             return [.monitor(.refresh)]
         }
         list.clearMarks()
-        // A bulk change cannot be undone, but a user who kept safety copies may try. Clear the undo history, so that
-        // the undo key does not revert an older change instead.
+        // A user who keeps safety copies may expect the undo key to restore them, but a bulk change cannot be undone.
+        // Clear the undo history, so that the key does not revert an older change instead.
         if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
         return sendNextBulkChange()
@@ -83,7 +86,8 @@ extension ConsoleState {
         }
         bulkRun?.sent = next
         if let status = bulkRun?.status { self.status = status }
-        return apply(next.willStart(self)) + [.perform(next)]
+        let effectsOfStarting = apply(next.willStart(self))
+        return effectsOfStarting + [.perform(next)]
     }
 
     /// Whether a bulk change still has unsent steps, so that it can be stopped.

@@ -80,7 +80,9 @@ extension Form: ConsoleDialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         // A form grows with the screen, so that long arguments can be read.
-        let width = min(96, max(canvas.dialogWidth, canvas.size.columns * 3 / 5))
+        let maxWidth = 96
+        let shareOfScreen = canvas.size.columns * 3 / 5
+        let width = min(maxWidth, max(canvas.dialogWidth, shareOfScreen))
         let formLines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
         let addressLines = usesAMQP ? state.amqpAddressLines : []
         let badge = changesBroker ? state.contextBadge : nil

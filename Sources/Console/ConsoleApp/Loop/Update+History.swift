@@ -63,11 +63,13 @@ extension ConsoleState {
         let previousEndpoint = liveMonitor.endpoint
         let previousState = monitor
         past.record(state)
-        if past.shownTime == nil {
+        let showsPresent = past.shownTime == nil
+        if showsPresent {
             monitor = state
             // If this state was requested before the user changed the vhost, its lists belong to the old vhost.
             if state.wantedQueues.vhost.exact != pageRequest.vhost.exact { monitor.forgetLists() }
         }
+        // A change that was prepared for one endpoint must not be sent to another.
         if state.endpoint != previousEndpoint { cancelDialog(for: state.endpoint) }
         updateRows(hasSameLists: monitor.hasSameLists(as: previousState))
     }
@@ -86,15 +88,17 @@ extension ConsoleState {
     /// Returns false if the history does not cover the time.
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
         past.finishPendingMoment()
-        // Convert to the monitor's clock, whose zero is at `wallClock`. The initialiser takes milliseconds.
-        let targetTime = Duration(recorded: (time - monitor.wallClock) * 1_000)
+        let monitorStart = monitor.wallClock
+        let millisecondsSinceStart = (time - monitorStart) * 1_000
+        // This turns a time before the start into zero, so the guard below checks for such a time separately.
+        let targetTime = Duration(recorded: millisecondsSinceStart)
         guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
             return false
         }
-        guard time >= monitor.wallClock, targetTime >= oldestTime - Self.travelTolerance,
+        guard time >= monitorStart, targetTime >= oldestTime - Self.travelTolerance,
             targetTime <= newestTime + Self.travelTolerance
         else {
-            let ends = [oldestTime, newestTime].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
+            let ends = [oldestTime, newestTime].map { clock.time(monitorStart + $0 / .seconds(1)) }
             status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
             return false
         }
@@ -108,7 +112,9 @@ extension ConsoleState {
     mutating func travel(toTimeOfDay seconds: Int) {
         // All these values are in seconds. A local time is a time since 1970 plus the offset from UTC.
         let offset = settings.utcOffset / .seconds(1)
-        let newestTime = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
+        let monitorStart = monitor.wallClock
+        let newestTime = monitorStart + (past.moments.last?.state.time ?? now) / .seconds(1)
+        // `travel(to:)` accepts a time just after the newest state, so the history counts as ending that much later.
         let localEnd = newestTime + offset + Self.travelTolerance / .seconds(1)
         let secondsPerDay = 86_400.0
         // Use the day on which the history ends or, if it ends before that time of day, the day before.

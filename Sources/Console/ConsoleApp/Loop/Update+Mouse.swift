@@ -11,17 +11,18 @@ extension ConsoleState {
             guard let clickedKey = Footer(self, width: size.columns).key(at: mouse.column) else { return [] }
             return press(clickedKey)
         }
-        guard dialog == nil, opening == nil else { return [] }
+        let isConnecting = opening != nil
+        guard dialog == nil, !isConnecting else { return [] }
         switch mouse.button {
         case .wheelUp: return perform(.up)
         case .wheelDown: return perform(.down)
-        case .left: return click(column: mouse.column, row: mouse.row)
+        case .left: return handleLeftClick(column: mouse.column, row: mouse.row)
         case .middle, .right, .release: return []
         }
     }
 
     /// Handles a left click on a tab or in the panel. The panel may handle the click itself; otherwise its list does.
-    private mutating func click(column: Int, row: Int) -> [Effect] {
+    private mutating func handleLeftClick(column: Int, row: Int) -> [Effect] {
         let chrome = ChromeLayout(size)
         if row == chrome.tabs {
             let tab = Tab.all(self, width: size.columns).first { $0.columns.contains(column) }

@@ -47,6 +47,7 @@ extension ConsoleState {
         // Keep scrolling until the visible columns change, because scrolling past a hidden column has no visible
         // effect.
         for _ in 0..<maxSteps where tableLayout.places.map(\.index) == previousColumns {
+            // `dropped` counts the columns that had no room, and `firstColumn` those scrolled out at the left.
             let columnsBeyondEdge = step > 0 ? tableLayout.dropped : list.firstColumn
             if columnsBeyondEdge == 0 { return }
             list.firstColumn += step

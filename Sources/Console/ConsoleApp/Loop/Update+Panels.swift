@@ -38,7 +38,7 @@ extension ConsoleState {
 
     /// Applies the effects that a panel returned to this state, and returns the work that remains for the runner.
     mutating func apply(_ effects: [PanelEffect]) -> [Effect] {
-        // The panel may have used `newTicket`, so do not hand out that ticket again.
+        // A panel can only peek at the next ticket (`newTicket`). It may have used that ticket, so take it now.
         if !effects.isEmpty { _ = nextTicket() }
         return effects.flatMap { apply($0) }
     }
@@ -106,6 +106,7 @@ extension ConsoleState {
     /// Discards a list's selection, marks, filter and sort order, and rebuilds its rows.
     private mutating func resetList(of panel: PanelID) {
         self[panel] = ObjectList(panel, type: panel.list)
+        // A new list has a default sort order. Clear that too, so that the rows keep the order in which they come.
         self[panel].order = nil
         updateRows()
     }
@@ -118,7 +119,7 @@ extension ConsoleState {
         updateRows()
     }
 
-    /// Replaces the list of contexts after a context was added.
+    /// Replaces the list of contexts after a context was added, and gives the new one a line in the Contexts panel.
     mutating func setContexts(_ contexts: [ContextLabel]) {
         guard contexts != settings.contexts else { return }
         settings.contexts = contexts

@@ -31,8 +31,9 @@ extension ConsoleState {
     mutating func update(_ event: ConsoleEvent, at now: Duration) -> [Effect] {
         let elapsed = now - self.now
         self.now = max(self.now, now)
-        // The passing of time can stop a bulk change, and it advances a replay.
+        // A bulk change stops only if the pause was long, as after the computer has slept.
         stopBulk(afterPause: elapsed)
+        // Advance a replay, if one is playing.
         play(for: elapsed)
         if event.isUserInput { inputAt = self.now }
         var effects = handle(event)
@@ -47,7 +48,8 @@ extension ConsoleState {
         case .key(let key): effects += press(key)
         case .paste(let text): paste(text)
         case .mouse(let mouse): effects += handleMouse(mouse)
-        case .edited(.success(let body)): effects += run(MessagesPanel.self) { $0.edited(body, $1) } ?? []
+        case .edited(.success(let body)):
+            effects += run(MessagesPanel.self) { messages, context in messages.edited(body, context) } ?? []
         case .edited(.failure(let error)): status = StatusMessage(outcome: .failed, text: "edit: \(error.reason)")
         case .suspendAsked: effects += quitOrSuspend(.suspend)
         case .resize(let size):
@@ -239,8 +241,8 @@ extension ConsoleState {
     private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
-        // Call the `didEnd` callback only for a long-running step, such as a move.
-        let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
+        let isLongRunning = mutation.job != nil
+        let effects = isLongRunning ? apply(mutation.didEnd(self, result)) : []
         bulkRun?.record(result)
         // An undo that has been completed is no longer offered.
         if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }

@@ -23,11 +23,11 @@ extension ConsoleState {
     /// saved theme.
     mutating func restore(_ saved: Preferences) -> [Effect] {
         preferences = saved
-        if !settings.themes.isFirstRequested,
-            let savedTheme = settings.themes.themes.first(where: { $0.name == saved.theme })
-        {
+        let isThemeSpecified = settings.themes.isFirstRequested
+        if !isThemeSpecified, let savedTheme = settings.themes.themes.first(where: { $0.name == saved.theme }) {
             theme = savedTheme
         }
+        // The preferences include which problems are muted.
         updateProblems()
         var effects: [Effect] = []
         for panel in PanelID.allCases {

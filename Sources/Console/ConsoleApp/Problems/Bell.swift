@@ -43,16 +43,18 @@ struct Bell: Sendable {
     /// How long a problem that has ended is remembered, so that it is not reported again if it returns.
     static let memory: Duration = .seconds(5 * 60)
     static let minGap: Duration = .seconds(30)
+    /// The collected problems are reported once no new one has appeared for one refresh plus this margin.
+    private static let refreshMargin: Duration = .seconds(1)
     /// The maximum time for which new problems are collected. They are then reported even if more keep appearing.
     static let maxWait: Duration = .seconds(20)
     /// The maximum time, after connecting, that the diagnosis may need to find a problem that already existed.
-    private static let firstLook: Duration = .seconds(90)
+    private static let maxDiagnosisDelay: Duration = .seconds(90)
     /// The broker does not report when a limit was reached. Such a problem counts as pre-existing if it is found within
     /// this many seconds after connecting.
     private static let limitGraceSeconds = 10.0
 
     /// The worst problem of the last notification, its status message, and whether that message has been shown yet.
-    var line: (call: Call, status: StatusMessage, wasShown: Bool)?
+    var lastReport: (call: Call, status: StatusMessage, wasShown: Bool)?
     /// The version of the data that was last checked for new problems: the revision of this broker's problems, and the
     /// time at which each context last answered. The same data is not checked twice.
     var seen: (revision: Int, answers: [Duration?]) = (-1, [])
@@ -86,7 +88,9 @@ struct Bell: Sendable {
         for line in source.present { source.known[line.problem.key]?.seenAt = now }
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
-        for line in source.waiting where !alreadyWaiting.contains(line.problem.key) {
+        // `waiting` is computed from `present`, so it now reflects the new alarms.
+        let newlyWaiting = source.waiting.filter { !alreadyWaiting.contains($0.problem.key) }
+        for line in newlyWaiting {
             let isFirstObservation = sources[context] == nil
             if isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now) {
                 // Treat the problem as already reported.
@@ -103,7 +107,7 @@ struct Bell: Sendable {
         let connectedAtSeconds: Double = source.since / .seconds(1)
         let graceSeconds = problem.kind == .limitReached ? limitGraceSeconds : 0
         let beganBeforeConnecting = problem.begin < connectedAtSeconds + graceSeconds
-        let wasFoundSoonAfterConnecting = now - source.since < firstLook
+        let wasFoundSoonAfterConnecting = now - source.since < maxDiagnosisDelay
         return beganBeforeConnecting && wasFoundSoonAfterConnecting
     }
 
@@ -118,7 +122,7 @@ struct Bell: Sendable {
     private func isNotificationDue(at now: Duration, refresh: Duration) -> Bool {
         guard let (firstAppearedAt, lastAppearedAt) = appeared else { return false }
         if let notifiedAt, now - notifiedAt < Self.minGap { return false }
-        let hasSettled = now - lastAppearedAt > refresh + .seconds(1)
+        let hasSettled = now - lastAppearedAt > refresh + Self.refreshMargin
         let hasWaitedTooLong = now - firstAppearedAt >= Self.maxWait
         return hasSettled || hasWaitedTooLong
     }
@@ -144,6 +148,7 @@ extension ConsoleState {
 
     /// Looks for new problems, and notifies the user of those that are due.
     mutating func ringBell() -> [Effect] {
+        // The steps below use both the bell and the rest of the state, so take the bell out until they are done.
         guard var bell = bell.take() else { return [] }
         observeOwnProblems(&bell)
         observeOtherContexts(&bell)
@@ -153,7 +158,7 @@ extension ConsoleState {
             // The status message leaves out the name of the context if that is the one on the screen.
             let text =
                 worstCall.context == nil ? String(notice.summary.trimmingPrefix(contextName + ": ")) : notice.summary
-            bell.line = (call: worstCall, status: StatusMessage(outcome: .failed, text: text), wasShown: false)
+            bell.lastReport = (call: worstCall, status: StatusMessage(outcome: .failed, text: text), wasShown: false)
         }
         showReportedProblem(&bell)
         self.bell = bell
@@ -188,11 +193,11 @@ extension ConsoleState {
     /// Shows the reported problem as the status message, once, and removes it when the problem ends. It does not
     /// replace a status message that is recent or pending, or that announces a node's failure.
     private mutating func showReportedProblem(_ bell: inout Bell) {
-        guard let report = bell.line else { return }
+        guard let report = bell.lastReport else { return }
         let problemStillExists = bell.isPresent(report.call)
         guard problemStillExists else {
             if status == report.status { status = nil }
-            bell.line = nil
+            bell.lastReport = nil
             return
         }
         let isStatusImportant = status?.outcome == .pending || status == failover.incidentStatus
@@ -200,6 +205,6 @@ extension ConsoleState {
         let canReplaceStatus = hadTimeToRead && !isStatusImportant
         guard !report.wasShown, status == nil || canReplaceStatus else { return }
         status = report.status
-        bell.line?.wasShown = true
+        bell.lastReport?.wasShown = true
     }
 }

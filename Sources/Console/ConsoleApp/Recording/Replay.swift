@@ -58,7 +58,11 @@ extension ConsoleState {
         playback.isPlaying = playback.position < end
         let momentIndex = past.place(at: playback.position)
         let isAlreadyShown = past.moments[momentIndex].state.time == past.shownTime
-        if !isAlreadyShown { show(past.show(momentIndex, from: nil)) }
+        if !isAlreadyShown {
+            // A replay has no live state to return to.
+            let recordedState = past.show(momentIndex, from: nil)
+            show(recordedState)
+        }
         self.playback = playback
     }
 }

@@ -37,6 +37,7 @@ struct ThemeFile {
     private func looks(in stylesNode: Node) throws(FileError) -> [ThemeRole: Theme.Look] {
         let styles = try file.fields(of: stylesNode, at: "styles", allowed: ThemeRole.allCases.map(\.rawValue))
         var looks: [ThemeRole: Theme.Look] = [:]
+        // The order matters: `text` comes first, and each fallback comes before the roles that use it.
         for role in ThemeRole.allCases {
             if styles[role.rawValue] == nil, let fallback = role.fallback {
                 looks[role] = looks[fallback]

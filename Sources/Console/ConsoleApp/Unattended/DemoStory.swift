@@ -25,7 +25,7 @@ package struct DemoStory {
     private static let timeBeforeCrash = 3_000.0
     private static let timeAfterCrash = 6_000.0
     /// The minimum cluster size for the step that crashes a node. A smaller cluster would lose its majority.
-    private static let minNodes = 3
+    private static let minNodesForCrash = 3
     private static let newQueue = QueueID(vhost: "/", name: "reports")
 
     private let console: UnattendedConsole
@@ -47,10 +47,11 @@ package struct DemoStory {
         try await story.step("Declare a queue (key c)", story.declare)
         try await story.step("Purge the queue that is filling up (key p)", story.purge)
         let nodes = console.state.monitor.cluster.nodes.map(\.name)
-        guard nodes.count >= minNodes else { return }
+        guard nodes.count >= minNodesForCrash else { return }
         // The second node leads a quorum queue and two mirrored queues, and has a classic queue without a mirror.
-        try await story.step("Crash a node while clients publish (key f)") { try await story.crash(nodes[1]) }
-        try await story.step("Restart the node (key r)") { try await story.restart(nodes[1]) }
+        let secondNode = nodes[1]
+        try await story.step("Crash a node while clients publish (key f)") { try await story.crash(secondNode) }
+        try await story.step("Restart the node (key r)") { try await story.restart(secondNode) }
     }
 
     /// Prints a heading and runs a step. An error of the endpoint or a refusal becomes a ``Failure`` that names the

@@ -90,12 +90,13 @@ package final class UnattendedConsole {
         try await waitForBroker()
         let queue = try await session.client.endpoint.queue(vhost: id.vhost, name: id.name)
         if let reason = state.refusalToPurge(queue) { throw Refusal(description: "purge \(id.name): \(reason)") }
-        let purge = Mutation.purgeQueue(id)
-        guard keepingCopy else { return try await plan(purge, by: .purgeQueue) }
+        let plainPurge = Mutation.purgeQueue(id)
+        guard keepingCopy else { return try await plan(plainPurge, by: .purgeQueue) }
         guard let copy = state.copy(of: id) else {
             throw Refusal(description: "purge \(id.name): the context does not allow copies of messages")
         }
-        return try await plan(copy.purge(inPlaceOf: purge), by: .purgeQueue)
+        let purgeKeepingCopy = copy.purge(inPlaceOf: plainPurge)
+        return try await plan(purgeKeepingCopy, by: .purgeQueue)
     }
 
     /// Prepares the declaration of a queue, and reads its side effects from the broker. Nothing is changed yet.
@@ -164,7 +165,7 @@ package final class UnattendedConsole {
 
     /// Keeps handling the broker's answers until the state meets a condition.
     ///
-    /// - Throws: The endpoint's error if it refuses the user or never answers, and `timedOut` after ``patience``.
+    /// - Throws: The endpoint's error if the first connection to it fails, and `timedOut` after ``patience``.
     func wait(until condition: (ConsoleState) -> Bool) async throws {
         let start = session.client.now
         while true {

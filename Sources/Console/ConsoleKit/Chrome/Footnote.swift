@@ -20,8 +20,11 @@ package struct Footnote {
 
     /// The text wrapped into at most three lines, or two on a short screen. A truncated text ends with an ellipsis.
     private func lines(on size: Size) -> [String] {
-        let hintWidth = hint.map { TextWidth.of($0) + 2 } ?? 0
-        let width = size.columns - indent - 1 - hintWidth
+        let gapBeforeHint = 2
+        let rightMargin = 1
+        let hintWidth = hint.map { TextWidth.of($0) + gapBeforeHint } ?? 0
+        let width = size.columns - indent - rightMargin - hintWidth
+        // The layout leaves out the activity row only on a short screen.
         let isShortScreen = ChromeLayout(size).activity == nil
         let limit = isShortScreen ? 2 : 3
         // Ask for one more line, to find out whether the text must be truncated.
@@ -38,10 +41,11 @@ package struct Footnote {
     package func draw(row: Int, _ canvas: inout Canvas) -> Int {
         let lines = lines(on: canvas.size)
         let columns = canvas.size.columns
-        let top = row + 1 - max(1, lines.count)
-        canvas.fill(Rect(column: 0, row: top, columns: columns, rows: row + 1 - top), .text)
+        let height = max(1, lines.count)
+        let top = row + 1 - height
+        canvas.fill(Rect(column: 0, row: top, columns: columns, rows: height), .text)
         if let (signText, signRole) = sign { canvas.put(signText, signRole, column: 1, row: top) }
-        for (row, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: row) }
+        for (lineRow, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: lineRow) }
         if let hint { canvas.put(hint, .dim, endingAt: columns - 1, row: row) }
         return top
     }

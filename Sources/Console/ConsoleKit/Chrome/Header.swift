@@ -21,6 +21,8 @@ package struct Header {
         }
     }
 
+    /// The number of empty columns at each edge of the screen.
+    private let margin = 1
     private let gap = 2
     private let minNameWidth = 12
     private let left: [Piece]
@@ -37,21 +39,23 @@ package struct Header {
     /// Draws the right pieces against the right edge, and then as many of the left pieces as fit before them.
     package func draw(row: Int, _ canvas: inout Canvas) {
         let rightWidth = right.reduce(0) { $0 + TextWidth.of($1.text) } + gap * (right.count - 1)
-        var column = max(0, canvas.size.columns - 1 - rightWidth)
-        let leftWidth = column - 1 - gap
+        let rightStart = max(0, canvas.size.columns - margin - rightWidth)
+        var column = rightStart
         for piece in right { column += piece.draw(column: column, row: row, &canvas) + gap }
+        let leftEnd = rightStart - gap
+        let leftWidth = leftEnd - margin
         // The first piece is the broker's name or address. It is shortened if that makes room for all the other pieces.
         let nameRoom = left.dropFirst().reduce(leftWidth) { $0 - TextWidth.of($1.text) - gap }
-        var pen = 1
+        column = margin
         for (index, piece) in left.enumerated() {
-            let remainingWidth = leftWidth + 1 - pen
+            let remainingWidth = leftEnd - column
             // Only the first piece is cut; other pieces without room are left out.
             let isName = index == 0
             guard remainingWidth > 0, isName || TextWidth.of(piece.text) <= remainingWidth else { break }
             let maxWidth = isName && nameRoom >= minNameWidth ? nameRoom : remainingWidth
             var fittedPiece = piece
             fittedPiece.text = TextWidth.cutMiddle(piece.text, maxWidth)
-            pen += fittedPiece.draw(column: pen, row: row, &canvas) + gap
+            column += fittedPiece.draw(column: column, row: row, &canvas) + gap
         }
     }
 }

@@ -41,7 +41,8 @@ package enum DialogLine {
     }
 
     /// Returns the lines to show in a dialog that is `rows` high. If the text does not all fit, only the requested page
-    /// of it is included, and `note` is a hint for the bottom border, such as "page 2 of 3".
+    /// of it is included, and `note` is a hint for the bottom border, such as "page 2 of 3". `page` is nil if the
+    /// dialog has no keys for paging.
     fileprivate static func page(_ page: Int?, of lines: [DialogLine], rows: Int) -> (
         lines: [DialogLine], note: String?
     ) {
@@ -65,7 +66,8 @@ package enum DialogLine {
     }
 
     /// The lines that fit. Blank lines are removed first, then text from the end, then the choices farthest from the
-    /// focused one. Fields and buttons are kept, and so is the first sentence, which says what will be lost.
+    /// focused one. Fields and buttons are kept, and so is the first sentence, which says what will be lost. If they
+    /// still do not fit and no choice has the focus, that sentence is removed too, and the rest is scrolled.
     private static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
         let minTextLines = 3
@@ -144,12 +146,13 @@ package enum DialogLine {
     /// area.
     fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
         let row = area.row
+        let areaWithMark = Rect(column: area.column - 1, row: row, columns: area.columns + 1, rows: 1)
         switch self {
         case .text(let text, let role):
             canvas.put(TextWidth.cutEnd(text, area.columns), role, column: area.column, row: row, on: .dialog)
         case .field(let label, let field, let isFocused, _):
             let labelWidth = max(Self.labelWidth, TextWidth.of(label))
-            canvas.put(isFocused ? ">" : " ", .key, column: area.column - 1, row: row, on: .dialog)
+            canvas.put(isFocused ? ">" : " ", .key, column: areaWithMark.column, row: row, on: .dialog)
             canvas.put(label, isFocused ? .key : .dialog, column: area.column, row: row, on: .dialog)
             canvas.put(
                 field: field, column: area.column + labelWidth, row: row, width: area.columns - labelWidth,
@@ -159,12 +162,12 @@ package enum DialogLine {
             let text = "\(mark)\(label) \(value)"
             let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
             canvas.put(
-                text, style, column: area.column - 1, row: row, width: area.columns + 1, on: isFocused ? nil : .dialog)
+                text, style, column: areaWithMark.column, row: row, width: areaWithMark.columns,
+                on: isFocused ? nil : .dialog)
         case .rest(let text, let indent, let isFocused, let isGrey):
-            let area = Rect(column: area.column - 1, row: row, columns: area.columns + 1, rows: 1)
-            if isFocused { canvas.fill(area, .focus) }
+            if isFocused { canvas.fill(areaWithMark, .focus) }
             let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
-            canvas.put(text, style, column: area.column + 1 + indent, row: row, on: isFocused ? nil : .dialog)
+            canvas.put(text, style, column: area.column + indent, row: row, on: isFocused ? nil : .dialog)
         case .buttons(let buttons):
             Self.drawButtons(buttons, in: area, &canvas)
         case .empty: break
@@ -222,16 +225,20 @@ extension Canvas {
         let widestLine = lines.map(\.width).max() ?? 0
         let wantedWidth = max(widestLine, TextWidth.of(title) + Self.dialogBorderColumns, Self.minDialogWidth)
         let innerWidth = min(wantedWidth, maxDialogWidth)
-        // A title that the border would truncate is repeated inside, because it may contain an object's name.
-        let wholeTitle: [DialogLine] = TextWidth.of(title) > innerWidth - 2 ? [.text(title, .title)] : []
+        // A title that the border may truncate is repeated inside, because it may contain an object's name.
+        let spacesAroundTitle = 2
+        let wholeTitle: [DialogLine] =
+            TextWidth.of(title) + spacesAroundTitle > innerWidth ? [.text(title, .title)] : []
         let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: innerWidth) }
-        let height = min(lines.count + Self.dialogBorderRows, size.rows - 2)
+        let headerAndFooterRows = 2
+        let height = min(lines.count + Self.dialogBorderRows, size.rows - headerAndFooterRows)
         let area = centredArea(columns: innerWidth + Self.dialogBorderColumns, rows: height)
         putBox(title, in: area, badge: badge)
         let (visibleLines, note) = DialogLine.page(page, of: lines, rows: height - Self.dialogBorderRows)
-        if let note { put(note, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog) }
+        let contentColumn = area.column + "│ ".count
+        if let note { put(note, .warning, column: contentColumn, row: area.endRow - 1, on: .dialog) }
         for (offset, line) in visibleLines.enumerated() {
-            let lineArea = Rect(column: area.column + 2, row: area.row + 1 + offset, columns: innerWidth, rows: 1)
+            let lineArea = Rect(column: contentColumn, row: area.row + 1 + offset, columns: innerWidth, rows: 1)
             line.draw(in: lineArea, &self)
         }
     }
@@ -246,13 +253,15 @@ extension Canvas {
         // The header, the status message and the footer are not dimmed, because they still apply while a dialog is
         // open.
         let chrome = ChromeLayout(size)
-        let tabsAndPanel = Rect(size).top(chrome.status).below(chrome.tabs)
+        let aboveStatus = Rect(size).top(chrome.status)
+        let tabsAndPanel = aboveStatus.below(chrome.tabs)
         restyle(tabsAndPanel, .border)
         let box = DialogBox(title: title, style: style(.dialog), titleStyle: style(.title, on: .dialog))
         draw { _ = box.draw(into: &$0, area: area) }
-        let row = area.endRow - 1
+        let bottomRow = area.endRow - 1
+        let noteColumn = area.column + "╰──".count
         if let badge { putDialogBadge(badge, inBorderOf: area) }
-        if hidden > 0 { put(" \(hidden) more ", .key, column: area.column + 3, row: row, on: .dialog) }
+        if hidden > 0 { put(" \(hidden) more ", .key, column: noteColumn, row: bottomRow, on: .dialog) }
     }
 
     /// Writes the broker's name at the right of a dialog's bottom border.
@@ -262,7 +271,7 @@ extension Canvas {
         let decorationWidth = "╰─ on ".count + " ─╯".count
         let maxNameWidth = max(1, area.columns - decorationWidth)
         let text = " on \(TextWidth.cutMiddle(badge.name, maxNameWidth)) "
-        let column = area.endColumn - 2 - TextWidth.of(text)
+        let column = area.endColumn - "─╯".count - TextWidth.of(text)
         if let role = badge.role {
             putBadge(text, role, column: column, row: row)
         } else {

@@ -9,8 +9,10 @@ extension Canvas {
     /// Clears a row and draws a prompt character followed by a text field.
     package mutating func putPrompt(_ sign: String, _ field: TextField, row: Int) {
         fill(Rect(column: 0, row: row, columns: size.columns, rows: 1), .text)
-        put(sign, .key, column: 1, row: row)
-        put(field: field, column: 2, row: row, width: size.columns - 3)
+        let margin = 1
+        let fieldColumn = margin + 1
+        put(sign, .key, column: margin, row: row)
+        put(field: field, column: fieldColumn, row: row, width: size.columns - fieldColumn - margin)
     }
 
     /// Lets `body` draw on a canvas that covers only `area`, with coordinates relative to that area. Nothing outside

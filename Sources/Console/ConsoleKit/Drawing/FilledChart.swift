@@ -21,8 +21,10 @@ package struct FilledChart {
     /// The lowest round number that no value exceeds; at least 1. A round number is a power of ten times 1, 1.5, 2, 3,
     /// 4, 5, 6 or 8.
     package static func roundTop(of values: [Double?]) -> Double {
+        // Larger values are cut to this, so that the result is always finite.
+        let maxTop = 1e15
         var highest = 1.0
-        for case let value? in values where value.isFinite { highest = max(highest, min(value, 1e15)) }
+        for case let value? in values where value.isFinite { highest = max(highest, min(value, maxTop)) }
         var power = 1.0
         while power * 10 <= highest { power *= 10 }
         let factors: [Double] = [1, 1.5, 2, 3, 4, 5, 6, 8]

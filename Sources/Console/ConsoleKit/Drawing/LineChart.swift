@@ -14,9 +14,9 @@ package struct LineChart {
     private typealias DotCell = (dots: UInt32, line: Int)
 
     /// Values count as a spike if they are more than `spikeFactor` times as high as the usual values, and cover at most
-    /// `1 / spikeShare` of the chart's width.
+    /// `1 / spikeWidthDivisor` of the chart's width.
     private static let spikeFactor = 3.0
-    private static let spikeShare = 5
+    private static let spikeWidthDivisor = 5
     /// When a spike is cut off, the scale ends at this multiple of the usual values.
     private static let headroom = 2.0
 
@@ -46,7 +46,7 @@ package struct LineChart {
     /// flatten the rest of the chart. `base` is the bottom of the scale, from which heights are measured.
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
-        let maxSpikeLength = max(1, values.count / spikeShare)
+        let maxSpikeLength = max(1, values.count / spikeWidthDivisor)
         // Find the usual peak by ignoring the `maxSpikeLength` highest values, which may belong to a spike.
         let usualPeak = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
         let threshold = base + (usualPeak - base) * spikeFactor
@@ -56,7 +56,8 @@ package struct LineChart {
         }
         let isSingle = spikeEnd - spikeStart < maxSpikeLength
         let isOld = spikeEnd < values.count - maxSpikeLength
-        return isSingle && isOld ? min(peak, base + (usualPeak - base) * headroom) : peak
+        let cutOffPeak = base + (usualPeak - base) * headroom
+        return isSingle && isOld ? min(peak, cutOffPeak) : peak
     }
 
     /// Draws the lines. A cell that several lines pass through gets the colour of the first of them.
@@ -92,7 +93,9 @@ package struct LineChart {
             let stepTowardsY = (y - fromY).signum()
             let startY = fromY + stepTowardsY
             for dotY in min(startY, y)...max(startY, y) {
-                let cell = dotY / Self.dotsDown * area.columns + x / Self.dotsAcross
+                let cellRow = dotY / Self.dotsDown
+                let cellColumn = x / Self.dotsAcross
+                let cell = cellRow * area.columns + cellColumn
                 let dot = Self.dots[x % Self.dotsAcross][dotY % Self.dotsDown]
                 cells[cell] = (cells[cell].dots | dot, lineIndex)
             }

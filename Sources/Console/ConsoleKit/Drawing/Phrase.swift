@@ -12,7 +12,9 @@ extension Canvas {
         for (index, phrase) in phrases.enumerated() where !phrase.text.isEmpty {
             let room = (end ?? size.columns) - pen
             guard index == 0 || TextWidth.of(phrase.text) <= room else { break }
-            pen += put(TextWidth.cutEnd(phrase.text, max(0, room)), phrase.role, column: pen, row: row) + gap
+            let fittingText = TextWidth.cutEnd(phrase.text, max(0, room))
+            let writtenWidth = put(fittingText, phrase.role, column: pen, row: row)
+            pen += writtenWidth + gap
         }
         return pen
     }

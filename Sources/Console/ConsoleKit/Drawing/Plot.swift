@@ -18,9 +18,9 @@ package struct Plot {
     }
 
     /// The minimum height, in rows, at which a chart has labels on its scale.
-    private static let labelledRows = 2
+    private static let minLabelledRows = 2
     /// The minimum height, in rows, at which a chart has a time axis.
-    private static let axisRows = 4
+    private static let minRowsForAxis = 4
     /// The minimum width, in columns, at which a chart has scale labels and a time axis.
     private static let minLabelledColumns = 24
     /// The minimum width, in columns, at which the legend shows a coloured dot before the name of each line.
@@ -46,13 +46,13 @@ package struct Plot {
     /// The name and latest value of each line, such as "in 412/s".
     package var figures: [Phrase] { lines.map { ("\($0.name) \(unit.figure($0.latest))", $0.role) } }
 
-    /// Draws the names and the newest values in the first row, and the chart below them.
+    /// Draws the names and the newest values in the first row, and the chart below them unless all lines are flat.
     package func draw(in area: Rect, axis: TimeAxis, _ canvas: inout Canvas) {
         guard area.rows > 0 else { return }
         drawLegend(in: area, &canvas)
         var chartArea = area.below(1)
         guard chartArea.rows > 0, !isConstant else { return }
-        let hasAxis = chartArea.rows >= Self.axisRows && chartArea.columns >= Self.minLabelledColumns
+        let hasAxis = chartArea.rows >= Self.minRowsForAxis && chartArea.columns >= Self.minLabelledColumns
         if hasAxis { chartArea = chartArea.top(chartArea.rows - 1) }
         chartArea = drawChart(in: chartArea, &canvas)
         if hasAxis {
@@ -69,9 +69,12 @@ package struct Plot {
             let name = (hasColorDot ? "● " : "") + line.name
             let figure = unit.figure(line.latest)
             let isFirst = pen == area.column
-            guard isFirst || pen + TextWidth.of(name + figure) < area.endColumn else { break }
+            let gap = 1
+            let fits = pen + TextWidth.of(name + figure) + gap <= area.endColumn
+            guard isFirst || fits else { break }
             let phrases: [Phrase] = [(name, line.role), (figure, .text)]
-            pen = canvas.put(phrases, column: pen, row: area.row, end: area.endColumn, gap: 1) + 1
+            // One more column separates this figure from the next name.
+            pen = canvas.put(phrases, column: pen, row: area.row, end: area.endColumn, gap: gap) + 1
         }
         // `put` truncates only its first phrase. Pass an empty one first, so that each remark is either drawn in full
         // or left out.
@@ -80,16 +83,18 @@ package struct Plot {
 
     /// Draws the chart, with the labels of its scale at the left if there is room. Returns the area without the labels.
     private func drawChart(in area: Rect, _ canvas: inout Canvas) -> Rect {
-        let hasLabels = area.rows >= Self.labelledRows && area.columns >= Self.minLabelledColumns
+        let hasLabels = area.rows >= Self.minLabelledRows && area.columns >= Self.minLabelledColumns
         // The labels depend on the chart, whose width depends on the labels. So measure them on a trial chart of the
         // full width.
-        let indent = hasLabels ? labels(of: chart(columns: area.columns)).widest { $0 } + 1 : 0
+        let labelWidth = hasLabels ? labels(of: chart(columns: area.columns)).widest { $0 } : 0
+        let gap = hasLabels ? 1 : 0
+        let indent = labelWidth + gap
         let chartArea = Rect(
             column: area.column + indent, row: area.row, columns: area.columns - indent, rows: area.rows)
         let lineChart = self.chart(columns: chartArea.columns)
         let labelRows = [chartArea.row, chartArea.endRow - 1]
         for (label, row) in zip(labels(of: lineChart), labelRows) where hasLabels {
-            let paddedLabel = TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label)))
+            let paddedLabel = TextWidth.padLeft(label, max(labelWidth, TextWidth.of(label)))
             canvas.put(paddedLabel, .dim, column: area.column, row: row)
         }
         lineChart.draw(in: chartArea, &canvas)
@@ -101,13 +106,14 @@ package struct Plot {
     package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
         let entries = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
         let figureWidth = max(minFigureWidth, entries.widest { $0.unit.figure($0.line.latest) })
-        let end = area.column + entries.widest(\.line.name) + 1 + figureWidth
+        let figureEnd = area.column + entries.widest(\.line.name) + 1 + figureWidth
+        let trendColumn = figureEnd + 1
         for (row, (line, unit)) in zip(area.row..., entries) {
             canvas.put(line.name, line.role, column: area.column, row: row)
-            canvas.put(unit.figure(line.latest), .text, endingAt: end, row: row)
+            canvas.put(unit.figure(line.latest), .text, endingAt: figureEnd, row: row)
             canvas.putTrend(
                 line.values, line.role, unit: unit,
-                in: Rect(column: end + 1, row: row, columns: area.endColumn - end - 1, rows: 1))
+                in: Rect(column: trendColumn, row: row, columns: area.endColumn - trendColumn, rows: 1))
         }
     }
 
@@ -146,14 +152,15 @@ package struct TimeAxis {
             visibleMarks.append((column: area.endColumn - 1 - columnsFromRight, mark: mark))
         }
         let columnsPerLabel = 24
-        let parts = max(1, area.columns / columnsPerLabel)
-        for part in 0...parts {
-            let age = span.length * (parts - part) / parts
+        let intervalCount = max(1, area.columns / columnsPerLabel)
+        for labelIndex in 0...intervalCount {
+            let age = span.length * (intervalCount - labelIndex) / intervalCount
             let text = label(age)
             let width = TextWidth.of(text)
-            let column = area.column + (area.columns - width) * part / parts
+            let column = area.column + (area.columns - width) * labelIndex / intervalCount
             // Leave out a label that a mark would cover or touch, because it would read as a different time.
-            if !visibleMarks.contains(where: { (column - 1...column + width).contains($0.column) }) {
+            let labelAndNeighbours = (column - 1)...(column + width)
+            if !visibleMarks.contains(where: { labelAndNeighbours.contains($0.column) }) {
                 canvas.put(text, .dim, column: column, row: area.row)
             }
         }

@@ -56,7 +56,9 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         guard count > 0 else { return [] }
         let step = span / Double(count)
         // Buckets begin at multiples of their length, so that a point keeps its height as the chart scrolls.
-        let start = ((end / step).rounded(.up) - Double(count)) * step
+        let stepsToEnd = (end / step).rounded(.up)
+        let start = (stepsToEnd - Double(count)) * step
+        // The index of the first sample that no bucket has taken yet.
         var next = samples.firstIndex { $0.time > start } ?? samples.count
         return (1...count).map { bucket in
             let bucketEnd = min(start + step * Double(bucket), end)
@@ -76,25 +78,30 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         }
     }
 
-    /// The value at `limit`, the end of an empty bucket, from the samples around it; nil if they are too far apart.
+    /// The value at the end of an empty bucket, from the samples around it; nil if they are too far apart.
     /// `next` is the index of the first sample after the bucket.
-    private static func interpolated(at limit: Double, _ samples: [(time: Double, value: Double?)], next: Int)
+    private static func interpolated(at bucketEnd: Double, _ samples: [(time: Double, value: Double?)], next: Int)
         -> Double?
     {
         guard next > 0, let value = samples[next - 1].value else { return nil }
         let time = samples[next - 1].time
-        // Estimate the sampling interval from the two samples before the bucket or, at the start of the series,
-        // from the second and third samples.
-        let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
-        let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
-        let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
+        let maxGap = maxGapIntervals * max(minIntervalSeconds, samplingInterval(of: samples, before: next))
         // After the last sample, repeat its value until it is too old.
         guard next < samples.count else {
-            let age = limit - time
+            let age = bucketEnd - time
             return age <= maxGap ? value : nil
         }
         let gap = samples[next].time - time
         guard gap <= maxGap, let nextValue = samples[next].value else { return nil }
-        return value + (nextValue - value) * (limit - time) / gap
+        return value + (nextValue - value) * (bucketEnd - time) / gap
+    }
+
+    /// Estimates the sampling interval from the two samples before `index`. If only one precedes it, this uses the
+    /// second and third samples of the series or, in a shorter series, the samples that there are.
+    private static func samplingInterval(of samples: [(time: Double, value: Double?)], before index: Int) -> Double {
+        let thirdOrLast = min(2, samples.count - 1)
+        let later = index >= 2 ? index - 1 : thirdOrLast
+        let earlier = max(0, later - 1)
+        return samples[later].time - samples[earlier].time
     }
 }

@@ -101,10 +101,14 @@ extension Canvas {
 
     /// Writes the first of `texts` that fits into the unused space at the right of a box's upper border.
     package mutating func putInCorner(_ texts: [String], _ role: ThemeRole, of box: Rect) {
-        let end = box.endColumn - 2
+        let dashAndCornerWidth = 2
+        let end = box.endColumn - dashAndCornerWidth
+        let paddingWidth = 2
         let columnsFromRight = (box.column..<max(box.column, end)).reversed()
         let freeWidth = columnsFromRight.prefix { frame[$0, box.row].text == "─" }.count
-        guard let text = texts.first(where: { TextWidth.of($0) + 2 <= freeWidth }), !text.isEmpty else { return }
+        guard let text = texts.first(where: { TextWidth.of($0) + paddingWidth <= freeWidth }), !text.isEmpty else {
+            return
+        }
         put(" \(text) ", role, endingAt: end, row: box.row)
     }
 

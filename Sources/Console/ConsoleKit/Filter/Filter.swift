@@ -41,7 +41,7 @@ package struct Filter<Item>: Sendable {
         let fields = columns.filter { $0.field != nil }
         terms = try Self.parser(fields: fields, columns: columns).terms(of: text)
         // Collect the accessors that each kind of term reads: `compared` for comparisons such as `ready>0`, `searched`
-        // for plain text, and `matched` for regular expressions.
+        // for plain text, and `forRegex` for regular expressions.
         let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { column in
             if column.isSearched { return true }
@@ -49,9 +49,9 @@ package struct Filter<Item>: Sendable {
         }.compactMap { $0.value }
         // Without `searchesColumns`, match regular expressions against the name only. An expression such as `\D` must
         // select the same rows here as on the broker, which sees only names.
-        let matched = searchesColumns ? searched : Array(searched.prefix(1))
+        let forRegex = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
-        let termTests = terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }
+        let termTests = terms.map { Self.test($0, compared: compared, searched: searched, forRegex: forRegex) }
         // An item fails as soon as one term is false.
         test = Self.join(termTests[...], decidedBy: false)
     }
@@ -98,18 +98,18 @@ package struct Filter<Item>: Sendable {
     ///
     /// - Parameter compared: The accessors that a comparison's field index refers to.
     /// - Parameter searched: The accessors whose text a plain or wildcard term searches.
-    /// - Parameter matched: The accessors whose text a regular expression is matched against.
+    /// - Parameter forRegex: The accessors whose text a regular expression is matched against.
     private static func test(
         _ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value],
-        matched: [Column<Item>.Value]
+        forRegex: [Column<Item>.Value]
     ) -> Test {
         let isInverse = term.isInverse
         /// A test of whether `holds` is true for any of the accessors' texts, negated for an inverted term.
         func anyText(
-            in searched: [Column<Item>.Value],
+            in accessors: [Column<Item>.Value],
             _ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool
         ) -> Test {
-            let tests = searched.map { value -> Test in
+            let tests = accessors.map { value -> Test in
                 { item, budget in
                     guard case .text(let text)? = value(item) else { return false }
                     return try holds(text, &budget)
@@ -121,7 +121,7 @@ package struct Filter<Item>: Sendable {
         switch term.test {
         case .contains(let needle): return anyText(in: searched) { text, _ in text.contains(ignoringCase: needle) }
         case .matches(let pattern, let isWildcard):
-            return anyText(in: isWildcard ? searched : matched) { try pattern.matches($0, budget: &$1) }
+            return anyText(in: isWildcard ? searched : forRegex) { try pattern.matches($0, budget: &$1) }
         case .field(let index, let comparison, let wanted):
             let value = compared[index]
             return { item, _ in

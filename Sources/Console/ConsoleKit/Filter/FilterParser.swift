@@ -86,25 +86,27 @@ struct FilterParser {
             guard rest.contains(where: { $0.is("*") }) else {
                 return FilterTerm(isInverse: isInverse, test: .contains(string(rest)))
             }
-            return FilterTerm(isInverse: isInverse, test: .matches(try wildcards(rest, first), isWildcard: true))
+            return FilterTerm(
+                isInverse: isInverse, test: .matches(try wildcards(rest, at: first.column), isWildcard: true))
         }
         return FilterTerm(isInverse: isInverse, test: try comparison(rest, sign))
     }
 
-    /// The expression for a text in which `*` stands for any characters. An error is reported at the column of `first`.
-    private func wildcards(_ letters: Word, _ first: Letter) throws(FilterError) -> Pattern {
+    /// The expression for a text in which `*` stands for any characters. An error is reported at `column`.
+    private func wildcards(_ letters: Word, at column: Int) throws(FilterError) -> Pattern {
         // Escape ASCII punctuation, so that the text between the wildcards matches literally.
         let parts = letters.split { $0.is("*") }.map { part in
             string(part).unicodeScalars.map { scalar -> String in
-                let needsEscape =
-                    scalar.isASCII && !scalar.properties.isAlphabetic && scalar.properties.numericType == nil
+                let isLetterOrDigit = scalar.properties.isAlphabetic || scalar.properties.numericType != nil
+                let needsEscape = scalar.isASCII && !isLetterOrDigit
                 return needsEscape ? "\\\(scalar)" : "\(scalar)"
             }.joined()
         }
         do throws(Pattern.Invalid) {
             return try Pattern(parts.joined(separator: ".*"), [.ignoresCase, .unicode])
         } catch {
-            throw FilterError(column: first.column, problem: error.problem, expected: "shorter text")
+            // The text has been escaped, so only its length can make the expression invalid.
+            throw FilterError(column: column, problem: error.problem, expected: "shorter text")
         }
     }
 
@@ -148,11 +150,11 @@ struct FilterParser {
     }
 
     /// The indices of the whole operator, which has two characters in `!=`, `<=` and `>=`.
-    private func operatorRange(in word: Word, around sign: Int) -> Range<Int> {
-        var operatorStart = sign
-        var operatorEnd = sign + 1
-        if word[sign].is("=") {
-            if sign > word.startIndex, word[sign - 1].is("!") { operatorStart -= 1 }
+    private func operatorRange(in word: Word, around signIndex: Int) -> Range<Int> {
+        var operatorStart = signIndex
+        var operatorEnd = signIndex + 1
+        if word[signIndex].is("=") {
+            if signIndex > word.startIndex, word[signIndex - 1].is("!") { operatorStart -= 1 }
         } else if operatorEnd < word.endIndex, word[operatorEnd].is("=") {
             operatorEnd += 1
         }
@@ -182,7 +184,8 @@ struct FilterParser {
     private func value(in word: Word, from operatorEnd: Int, kind: FilterKind) throws(FilterError) -> FilterValue {
         let letters = word[operatorEnd...]
         guard let value = FilterValue(string(letters), kind: kind) else {
-            let column = letters.first?.column ?? word[operatorEnd - 1].column + 1
+            let columnAfterOperator = word[operatorEnd - 1].column + 1
+            let column = letters.first?.column ?? columnAfterOperator
             let problem = letters.isEmpty ? "no value" : "'\(string(letters))' is invalid"
             throw FilterError(column: column, problem: problem, expected: kind.expected)
         }

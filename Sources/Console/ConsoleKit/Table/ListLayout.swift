@@ -17,13 +17,15 @@ package struct ListLayout: Hashable, Sendable {
     /// How many rows fit under the column headers.
     package var rowCount: Int { max(0, table.rows - 1) }
 
-    /// How many screen rows are reserved for the preview, however long the list is. A tall panel reserves 14 for
-    /// details and charts. Shorter panels reserve a box with two lines of text (4 rows), with one line (3 rows), or
-    /// nothing.
+    /// How many screen rows are reserved for the preview, however long the list is. A taller panel reserves more.
     private static func reservedRows(inPanelOf rows: Int) -> Int {
-        if rows >= previewHeight { return 14 }
-        if rows >= 12 { return 4 }
-        return rows >= 9 ? 3 : 0
+        let detailsAndChartsRows = 14
+        let twoLineBoxRows = 4
+        let oneLineBoxRows = 3
+        let isTallPanel = rows >= previewHeight
+        if isTallPanel { return detailsAndChartsRows }
+        if rows >= 12 { return twoLineBoxRows }
+        return rows >= 9 ? oneLineBoxRows : 0
     }
 
     /// Lays out a list of `count` rows in a panel that has the given size.

@@ -18,6 +18,9 @@ extension Table {
     /// A text column up to this width is assumed to show a state, such as "running". It never gives up unused width, so
     /// that the table does not shift when a state changes.
     private static var stateWidth: Int { 8 }
+    /// The cell at the left of each column, which holds a space or the row's marker.
+    private static var columnGap: Int { 1 }
+    private static var sortMarkWidth: Int { 1 }
     private static var maxChartWidth: Int { 24 }
     /// The maximum padding that a column gets beyond the width that it needs.
     private static var maxPadding: Int { 3 }
@@ -32,24 +35,25 @@ extension Table {
     /// The width of the longest text in the column at `index`; 0 if that column holds no text.
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
-    /// The positions of the columns at a width. Empty columns are left out before a name is truncated.
+    /// The positions of the columns at a width. Empty columns are left out before a name is truncated, unless the
+    /// user has asked to see all columns.
     package func layout(width: Int) -> TableLayout {
-        let layout = layoutOfAllColumns(width: width)
+        let layout = layoutOfOrderedColumns(width: width)
         let cutsName = layout.places.contains { columns[$0.index].isName && $0.width < longest($0.index) }
         guard cutsName, !showsAllColumns else { return layout }
         let showsEmptyColumn = layout.places.contains { isEmpty($0.index) }
         guard showsEmptyColumn else { return layout }
         var table = self
         table.omitted = Set(columns.indices.filter(isEmpty))
-        return table.layoutOfAllColumns(width: width)
+        return table.layoutOfOrderedColumns(width: width)
     }
 
     /// Sizes the columns in `order`, and positions those that fit from left to right.
-    private func layoutOfAllColumns(width: Int) -> TableLayout {
+    private func layoutOfOrderedColumns(width: Int) -> TableLayout {
         let order = order
         var widths = initialWidths(width: width)
         makeRoomForWholeTitles(&widths, width: width)
-        let indentedPlaces = shareSpareRoom(&widths, width: width)
+        let indentedPlaces = shareSpareRoomAndIndent(&widths, width: width)
         // The first cell of a row holds its marker.
         var offset = 1
         var places: [TableLayout.Place] = []
@@ -60,7 +64,7 @@ extension Table {
             let title = fitsWholeTitle ? columns[index].wholeTitle : columns[index].title
             let visibleWidth = max(0, min(widths[place], width - offset) - indent)
             places.append(TableLayout.Place(index: index, column: offset + indent, width: visibleWidth, title: title))
-            offset += widths[place] + 1
+            offset += widths[place] + Self.columnGap
         }
         let scrolledOutCount = min(firstColumn, order.count { !columns[$0].isName })
         return TableLayout(places: places, dropped: order.count - places.count - scrolledOutCount)
@@ -70,24 +74,23 @@ extension Table {
     private func wholeTitleWidth(_ index: Int) -> Int {
         let column = columns[index]
         guard column.wholeTitle != column.title else { return 0 }
-        let sortMarkWidth = sort?.column == index ? 1 : 0
-        return column.wholeTitle.count + sortMarkWidth
+        return column.wholeTitle.count + (sort?.column == index ? Self.sortMarkWidth : 0)
     }
 
     /// The places of the columns that fit. Columns are dropped until the rest fit: the highest priority number first,
     /// and the rightmost first among equals. A column with priority 0 is never dropped.
     private func placesThatFit(_ widths: [Int], width: Int) -> [Int] {
         let order = order
-        let dropsFromRight = showsAllColumns || chosen != nil
+        let hasUserAskedForColumns = showsAllColumns || chosen != nil
         let scrolledOutPlaces = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
         // Columns that are meant for wide tables also appear in a narrow one if the user has asked for them or
         // scrolled.
-        let ignoresMinWidths = dropsFromRight || firstColumn > 0
+        let ignoresMinWidths = hasUserAskedForColumns || firstColumn > 0
         var visiblePlaces = order.indices.filter { place in
             guard !scrolledOutPlaces.contains(place) else { return false }
             return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
-        let priorities = dropPriorities(dropsFromRight: dropsFromRight)
+        let priorities = dropPriorities(dropsFromRight: hasUserAskedForColumns)
         while spareWidth(widths, visiblePlaces, width: width) < 0 {
             // Among columns with the same priority, the rightmost is the least important.
             let nextToDrop = visiblePlaces.max { (priorities[$0], $0) < (priorities[$1], $1) }
@@ -109,7 +112,7 @@ extension Table {
     /// The width that these columns leave unused; negative if they do not fit. Each column takes one extra cell on its
     /// left, for a space or the row's marker.
     private func spareWidth(_ widths: [Int], _ places: [Int], width: Int) -> Int {
-        places.reduce(width) { remaining, place in remaining - widths[place] - 1 }
+        places.reduce(width) { remaining, place in remaining - widths[place] - Self.columnGap }
     }
 
     /// The initial column widths, in display order. A column is widened for a long text or its full title, but only if
@@ -124,7 +127,9 @@ extension Table {
         if let namePlace = order.firstIndex(where: { columns[$0].isName }) {
             let roomAtBaseWidth = minWidths[namePlace] + spareWidth(minWidths, essentialPlaces, width: baseWidth)
             let nameLimit = nameLimit(at: namePlace, atLeast: roomAtBaseWidth, widths, width: width)
-            widths[namePlace] = max(minWidths[namePlace], min(longest(order[namePlace]), nameLimit))
+            let longestName = longest(order[namePlace])
+            widths[namePlace] = max(minWidths[namePlace], min(longestName, nameLimit))
+            // A column that the name has pushed out is no longer essential.
             essentialPlaces = placesThatFit(widths, width: width).filter(essentialPlaces.contains)
         }
         let wantedWidths = order.indices.map { wantedWidth(of: order[$0], currentWidth: widths[$0], width: width) }
@@ -142,7 +147,7 @@ extension Table {
         let indispensablePlaces = order.indices.filter { place in
             place != namePlace && columns[order[place]].layout.priority <= maxKeptPriority
         }
-        let roomBesideIndispensable = spareWidth(widths, indispensablePlaces, width: width) - 1
+        let roomBesideIndispensable = spareWidth(widths, indispensablePlaces, width: width) - Self.columnGap
         return max(limit, min(Self.maxNameWidth, roomBesideIndispensable))
     }
 
@@ -156,11 +161,11 @@ extension Table {
         }
         let isWide = width > Self.standardWidth
         let isAbbreviated = column.wholeTitle != column.title
-        // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
-        let titleWidth = isWide && isAbbreviated ? column.wholeTitle.count + 1 : wholeTitleWidth(index)
+        // A wide table reserves one cell for the sort mark, even if it is not sorted by this column.
+        let titleWidth = isWide && isAbbreviated ? column.wholeTitle.count + Self.sortMarkWidth : wholeTitleWidth(index)
         guard column.holdsText else { return max(currentWidth, titleWidth) }
         let mayShrink = isWide && currentWidth > Self.maxFixedTextWidth
-        let minWidth = mayShrink ? column.title.count + 1 : currentWidth
+        let minWidth = mayShrink ? column.title.count + Self.sortMarkWidth : currentWidth
         let textWidth = min(longest(index), max(currentWidth, Self.maxTextWidth))
         return max(minWidth, titleWidth, textWidth)
     }
@@ -190,7 +195,7 @@ extension Table {
     private func unusedWidth(of index: Int, currentWidth: Int) -> Int {
         let column = columns[index]
         guard column.holdsText, currentWidth > Self.stateWidth else { return 0 }
-        return max(0, currentWidth - max(longest(index), column.wholeTitle.count + 1))
+        return max(0, currentWidth - max(longest(index), column.wholeTitle.count + Self.sortMarkWidth))
     }
 
     /// How many cells each of the columns at `places` lacks, the smallest shortfall first. Columns that are wide enough
@@ -229,7 +234,7 @@ extension Table {
     /// Distributes the remaining width: first to the name, then to indents, truncated texts and charts, and last as
     /// padding. Returns the places of the columns that were indented by one cell, because their text would otherwise
     /// run into the number to their left.
-    private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
+    private func shareSpareRoomAndIndent(_ widths: inout [Int], width: Int) -> [Int] {
         let order = order
         let visiblePlaces = placesThatFit(widths, width: width)
         var spare = max(0, spareWidth(widths, visiblePlaces, width: width))

@@ -127,10 +127,12 @@ package struct Table<Item> {
         let column = columns[place.index]
         let width = place.width
         let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
-        // Given an unlimited width, the column writes whole words instead of abbreviations.
+        // A column that `isSpelled` writes whole words instead of abbreviations if it is given an unlimited width.
         var texts = items.map { column.text($0, hasRoomForWords ? .max : width) }
         if column.holdsText { texts = texts.map { shorten($0, width) } }
-        if column.isName || column.isBeforeName { texts = TextWidth.cutDistinct(texts, width) }
+        // The column before the name shows the vhost, which is a name too.
+        let holdsNames = column.isName || column.isBeforeName
+        if holdsNames { texts = TextWidth.cutDistinct(texts, width) }
         return texts
     }
 

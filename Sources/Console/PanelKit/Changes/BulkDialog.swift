@@ -89,7 +89,7 @@ package struct BulkDialog: Sendable {
         let sideEffects: [Phrase] =
             switch lookup {
             case .pending: [("Checking for side effects …", .text)]
-            // The description of a bulk change's side effects does not mention an age, so none is passed.
+            // `describe` takes the age of the figures, which the side effects of a bulk change do not mention.
             case .known(let radius): radius.warningPhrases + radius.describe("").map { ($0, .text) }
             case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
@@ -121,6 +121,7 @@ package struct BulkDialog: Sendable {
     package mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
         // The key that opened the dialog may still be repeating, so nothing confirms it during a short delay.
         let isPastDelay = now - openedAt >= .confirmDelay
+        let needsTypedNumber = typingReason != nil
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
         case (.enter, _) where !isPastDelay: return .stays
@@ -133,7 +134,7 @@ package struct BulkDialog: Sendable {
         case ("n", _) where isConfirmedByY: return .cancelled
         case (_, .field): field.handle(key)
         // The focus starts on Cancel even if the number is required, so typing a digit moves it to the field.
-        case (.character(let digit), .cancel) where digit.isNumber && typingReason != nil && isPastDelay:
+        case (.character(let digit), .cancel) where digit.isNumber && needsTypedNumber && isPastDelay:
             focus = .field
             field.handle(key)
         default: break
@@ -141,7 +142,8 @@ package struct BulkDialog: Sendable {
         return .stays
     }
 
-    /// Swaps the two variants, and discards the side effects and the typed number of the previous one.
+    /// Swaps the two variants. The lookup of side effects and the typed number belong to the previous one, so both
+    /// start afresh.
     private mutating func toggleCopies() {
         guard let other = alternative else { return }
         alternative = variant

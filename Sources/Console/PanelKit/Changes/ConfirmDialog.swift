@@ -211,12 +211,14 @@ package struct ConfirmDialog: Sendable {
         guard options.indices.contains(index) else { return }
         let option = options[index]
         mutation = option.toggled()
+        // A condition, such as "only if it is empty", leaves what was read about the object valid.
         if option.isCondition { return }
-        // The option alters what the change does, so discard what was read and read the object again.
+        // Any other option alters what the change does, so discard what was read and read the object again.
         lookup = .pending
         typingReason = nil
         typedName = TextField()
-        // The conditions are hidden during the reading, so the toggled option is now the first one.
+        // Keep the focus on the toggled option. It becomes the first one, because `options` hides the conditions
+        // until the object has been read.
         focus = .option(0)
         awaitsReadAfterToggle = true
         isReadingAgain = false

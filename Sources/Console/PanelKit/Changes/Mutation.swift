@@ -236,10 +236,12 @@ package struct Undo: Sendable {
     /// needed, because that copy holds different messages.
     package func supersedes(_ other: Undo) -> Bool {
         guard other.target == target else { return false }
-        // Only a step that restores messages from a safety copy runs as a job.
-        let restoreSteps = other.steps.filter { $0.job != nil }
+        let restoreSteps = other.steps.filter(Self.restoresCopy)
         return restoreSteps.allSatisfy { steps.contains($0) }
     }
+
+    /// Whether a step of an undo restores messages from a safety copy. No other step runs as a job.
+    package static func restoresCopy(_ step: Mutation) -> Bool { step.job != nil }
 }
 
 extension Mutation {

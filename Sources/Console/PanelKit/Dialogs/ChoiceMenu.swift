@@ -34,6 +34,7 @@ package struct ChoiceMenu: PanelDialog {
         let chosenIndex = key == .enter ? cursor : choices.firstIndex { $0.mark == key.shortName }
         if let chosenIndex { return [.dialog(nil)] + choose(chosenIndex, state) }
         var updatedMenu = self
+        // Pressing the key that opened the menu again steps to the next line.
         let isOpeningKey = key == self.key
         let movementKey: Key = isOpeningKey ? .down : key
         updatedMenu.cursor = movementKey.move(cursor, inMenuOf: choices.count) ?? cursor

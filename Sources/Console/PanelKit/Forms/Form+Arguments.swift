@@ -17,7 +17,7 @@ extension Form {
         while !rest.isEmpty {
             let name = try argumentName(startOf: rest, field: field)
             guard arguments[name] == nil else { throw Problem(field, "\(name) appears twice") }
-            rest = rest.dropFirst(name.count + 1)
+            rest = rest.dropFirst(name.count + "=".count)
             let valueText = String(firstValue(of: rest))
             rest = rest.dropFirst(valueText.count).drop { $0 == " " }
             arguments[name] = try checkedValue(valueText, of: name, field: field, known: known)

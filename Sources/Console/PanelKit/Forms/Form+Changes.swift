@@ -105,6 +105,7 @@ extension Form.Names {
     {
         let queues = queues(in: vhost)
         let exchanges = exchanges(in: vhost)
+        // Only the exchange names ask for anything to be polled.
         return Self(resources: exchanges.resources) { beginning, fields, monitor in
             (isExchange(fields) ? exchanges : queues).candidates(beginning, fields, monitor)
         }

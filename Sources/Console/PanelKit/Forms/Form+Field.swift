@@ -189,38 +189,39 @@ extension Form {
         // MARK: Completion
 
         /// The typed text, split into the part that completion leaves unchanged and the partial name to complete.
-        private var typed: (kept: String, beginning: String) {
+        private var typed: (unchangedPrefix: String, partialName: String) {
             let text = textBeforeCompletion ?? text
             let holdsSeveralNames = names?.areWords == true
             // A suggested text does not narrow down the completions, because the user did not type it.
-            guard holdsSeveralNames else { return (kept: "", beginning: isSuggestion ? "" : text) }
+            guard holdsSeveralNames else { return (unchangedPrefix: "", partialName: isSuggestion ? "" : text) }
             let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
-            return (kept: String(text.dropLast(lastWord.count)), beginning: String(lastWord))
+            return (unchangedPrefix: String(text.dropLast(lastWord.count)), partialName: String(lastWord))
         }
 
         /// The names that contain what was typed; those that begin with it come first, and short ones before long ones.
         /// Empty unless the cursor is at the end of the text.
         package func completions(_ fields: [Field], _ monitor: MonitorState) -> [String] {
             guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
-            let beginning = typed.beginning
+            let partialName = typed.partialName
             // Names that differ in their bytes are different names, even if Unicode considers them equal.
             var seenNames: Set<[UInt8]> = []
-            let matchingNames = names.candidates(beginning, fields, monitor).filter { name in
-                let matches = beginning.isEmpty || name.contains(beginning)
+            let matchingNames = names.candidates(partialName, fields, monitor).filter { name in
+                let matches = partialName.isEmpty || name.contains(partialName)
+                // Leave out a name that the field would alter, for example one that contains a newline.
                 guard matches, !name.isEmpty, Self.holds(name) else { return false }
                 return seenNames.insert(Array(name.utf8)).inserted
             }
             // If nothing was typed, the order is alphabetical. Otherwise the shortest names come first.
             let sortedNames = matchingNames.sorted { left, right in
-                if beginning.isEmpty || left.count == right.count { return left < right }
+                if partialName.isEmpty || left.count == right.count { return left < right }
                 return left.count < right.count
             }
-            return sortedNames.filter { $0.hasPrefix(beginning) } + sortedNames.filter { !$0.hasPrefix(beginning) }
+            return sortedNames.filter { $0.hasPrefix(partialName) } + sortedNames.filter { !$0.hasPrefix(partialName) }
         }
 
         /// Inserts the first completion or, if the field already shows one of them, the next one.
         package mutating func complete(_ completions: [String]) {
-            let texts = completions.map { typed.kept + $0 }
+            let texts = completions.map { typed.unchangedPrefix + $0 }
             let nextIndex = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
             // Remember what the user typed, so that the next key press offers the same completions.
             if textBeforeCompletion == nil { textBeforeCompletion = isSuggestion ? "" : text }

@@ -92,7 +92,8 @@ extension Form {
     private func tallestNotesHeight(width: Int) -> Int {
         let noteHeights = fields.map { field in
             let hintLineCount = field.hint.map { TextWidth.wrap($0, width).count } ?? 0
-            let completionLineCount = field.names == nil ? 0 : 1
+            let hasCompletions = field.names != nil
+            let completionLineCount = hasCompletions ? 1 : 0
             return hintLineCount + completionLineCount
         }
         return noteHeights.max() ?? 0

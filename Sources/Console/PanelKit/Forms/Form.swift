@@ -102,10 +102,12 @@ package struct Form: Sendable {
 
     /// Handles a key press. Enter does not submit the form until it has been open for `Duration.confirmDelay`.
     package mutating func press(_ key: Key, _ monitor: MonitorState, at now: Duration) -> Outcome {
+        let isFieldFocused = focused != nil
         // In a text with several lines, the arrows move between those lines before they leave the field.
         let isVerticalArrow = key == .up || key == .down
-        if isVerticalArrow, focused != nil, fields[focus].moveLine(key) { return .stays }
-        let controlCount = submit + 1
+        if isVerticalArrow, isFieldFocused, fields[focus].moveLine(key) { return .stays }
+        let buttonCount = 2
+        let controlCount = fields.count + buttonCount
         switch key {
         case .escape, .control("c"): return .cancelled
         case .tab, .down: focus = (focus + 1) % controlCount
@@ -116,7 +118,7 @@ package struct Form: Sendable {
         case .right where !completions(monitor).isEmpty:
             let completions = completions(monitor)
             fields[focus].complete(completions)
-        default: if focused != nil { fields[focus].press(key) }
+        default: if isFieldFocused { fields[focus].press(key) }
         }
         updateDerivedChoices()
         return .stays
@@ -150,8 +152,9 @@ package struct Form: Sendable {
         updateDerivedChoices()
     }
 
-    /// A copy of the form to show again after the broker has rejected it. The focus moves to a field, so that a
-    /// repeating Enter key does not submit the form again.
+    /// A copy of the form to show again after the broker has rejected it. With a nil `reason`, it shows no error. The
+    /// focus moves to a field and the form counts as newly opened, so that a repeating Enter key does not submit it
+    /// again.
     package func refused(_ reason: String?, at now: Duration) -> Self {
         var form = self
         form.refusal = reason

@@ -35,21 +35,24 @@ extension MonitorState {
         let plural = panel.plural
         let listsClients = panel.hides == .otherUsers
         if areStatisticsOff, listsClients {
-            let count = panel == .connections ? overview.value?.objectTotals.connections : nil
-            let total = count.map { " It reports \($0.grouped) in total." } ?? ""
-            // A reported total of 0 means that there really are none.
-            if count != 0 { return "The broker lists no \(plural): its statistics are disabled.\(total)" }
+            let reportedCount = panel == .connections ? overview.value?.objectTotals.connections : nil
+            let total = reportedCount.map { " It reports \($0.grouped) in total." } ?? ""
+            let areKnownToBeNone = reportedCount == 0
+            if !areKnownToBeNone { return "The broker lists no \(plural): its statistics are disabled.\(total)" }
         }
         // A user without the `monitoring` tag sees only their own clients and vhosts.
-        if let user = ownerOfTotals {
+        if let restrictedUser = ownerOfTotals {
             if listsClients {
-                return "User \(user) has no \(plural). The 'monitoring' tag is required to see others."
+                return "User \(restrictedUser) has no \(plural). The 'monitoring' tag is required to see others."
             }
-            if vhosts.value?.isEmpty == false { return "There are no \(plural) in the vhosts of user \(user)." }
+            if vhosts.value?.isEmpty == false {
+                return "There are no \(plural) in the vhosts of user \(restrictedUser)."
+            }
         }
         if let hidden = hidden(from: panel) { return "No \(plural) are visible to this user: \(hidden)." }
         // The user's permissions are known only once the vhosts have arrived.
-        if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Loading …" }
+        let areVhostsPending = vhosts.sampledAt == nil && vhosts.error == nil
+        if capabilities?.user != nil, areVhostsPending { return "Loading …" }
         return "There are no \(plural)."
     }
 }

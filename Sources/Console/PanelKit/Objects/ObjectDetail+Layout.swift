@@ -20,14 +20,14 @@ extension ObjectDetail {
         lines.append(.row(text.split(whereSeparator: \.isWhitespace).joined(separator: " "), role, nil))
     }
 
-    /// A copy of the detail with its sentences wrapped to `width`. Names and table rows are not wrapped.
+    /// A copy of the detail with its sentences wrapped to `width`. Names, links and table rows are not wrapped.
     package func wrapped(to width: Int) -> ObjectDetail {
         var detail = self
         detail.lines = lines.flatMap { line -> [Line] in
             guard line.width > width else { return [line] }
             switch line {
             // A row without a space is a name, and a row with two spaces in succession belongs to a table.
-            case .row(let text, let role, nil) where text.contains(" ") && !text.contains("  "):
+            case .row(let text, let role, let link) where link == nil && text.contains(" ") && !text.contains("  "):
                 return Self.wrap(text, to: width - Self.spacing).map { .row($0, role, nil) }
             case .figure(let label, let value, let role) where value.contains(" "):
                 let valueLines = Self.wrap(value, to: width - Self.labelWidth - Self.spacing)
@@ -56,14 +56,14 @@ extension ObjectDetail {
     package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
         let count = columnCount(width: width)
         let evenShare = max(1, (lines.count + count - 1) / count)
-        let firstHeight = max(1, min(evenShare, maxRows))
-        let lastHeight = min(maxRows, evenShare + Self.maxExtraRows)
+        let minHeight = max(1, min(evenShare, maxRows))
+        let maxHeight = min(maxRows, evenShare + Self.maxExtraRows)
         // Try increasing heights until the lines fit in `count` columns that break between sections.
-        for height in stride(from: firstHeight, through: lastHeight, by: 1) {
+        for height in stride(from: minHeight, through: maxHeight, by: 1) {
             let columns = columnsBreakingAtSections(height: height)
             if columns.count <= count { return columns }
         }
-        return Self.columns(of: lines.indices, height: firstHeight, count: count)
+        return Self.columns(of: lines.indices, height: minHeight, count: count)
     }
 
     /// Splits a range of lines into at most `count` columns of `height` lines. Lines that do not fit are left out.

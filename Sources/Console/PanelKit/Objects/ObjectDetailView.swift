@@ -22,11 +22,12 @@ package enum ObjectDetailView {
         var charts = state.charts(of: ref)
         var boxArea = panelArea.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
         let hasRowsBeyondCharts = state.isTall && panelArea.rows - boxArea.rows > TimeChart.maxRows
-        // Offer the rows that the charts do not need to the related objects. `fill` then draws the charts too.
+        // Offer the rows that the charts do not need to the related objects.
         if charts.isEmpty || hasRowsBeyondCharts {
             boxArea = RelatedObjects.fill(panelArea, under: neededRows(detail, in: panelArea.size), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }
+            // `fill` draws the charts together with the related objects, so they must not be drawn again below.
             charts = []
         }
         let inside = TitledBox.inside(boxArea)

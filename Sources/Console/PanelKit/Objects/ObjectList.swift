@@ -47,7 +47,7 @@ package struct ObjectList: Sendable {
     /// first.
     package var pendingSelection: ObjectRef?
     /// Which row to select when another page arrives.
-    private var landing = Landing.stay
+    private var landingOnNextPage = Landing.stay
 
     private enum Landing { case stay, first, last }
 
@@ -90,7 +90,8 @@ package struct ObjectList: Sendable {
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
         }
 
-        if panel == state.panel {
+        let isPanelOpen = panel == state.panel
+        if isPanelOpen {
             totals = listing.totals(rows)
             longestCells = Table.longestCells(of: rows, in: listing.columns)
         }
@@ -124,8 +125,9 @@ package struct ObjectList: Sendable {
     }
 
     /// Finds the selected object among the new rows. If it is gone, or another page has arrived, selects another row.
+    /// Until the user has chosen a row, the first one is selected.
     private mutating func restoreSelection() {
-        switch landing {
+        switch landingOnNextPage {
         case .first: cursor = 0
         case .last: cursor = rows.count - 1
         case .stay:
@@ -136,7 +138,7 @@ package struct ObjectList: Sendable {
                 return
             }
         }
-        landing = .stay
+        landingOnNextPage = .stay
         cursor = min(max(0, cursor), max(0, rows.count - 1))
         selection = selectedRow?.ref
     }
@@ -172,7 +174,7 @@ package struct ObjectList: Sendable {
 
     /// Called when another page is requested. Once it arrives, its first row is selected if `step` is positive, and its
     /// last row otherwise.
-    package mutating func selectEdgeOfNextPage(step: Int) { landing = step > 0 ? .first : .last }
+    package mutating func selectEdgeOfNextPage(step: Int) { landingOnNextPage = step > 0 ? .first : .last }
 
     /// The first row to show in a window of `height` rows, so that the selection is visible.
     package func top(height: Int) -> Int { window.top(cursor: cursor, count: rows.count, height: height) }
@@ -185,6 +187,7 @@ package struct ObjectList: Sendable {
 
     /// Opens the detail of an object, which need not be in the list. If it is in the list, its row is selected too.
     package mutating func open(_ ref: ObjectRef) {
+        // Even if no other row is selected below, opening counts as the user's choice of a row.
         keepSelection()
         if ref != selection, let row = rows.firstIndex(where: { $0.ref == ref }) { select(row: row) }
         opened = ref

@@ -17,9 +17,13 @@ package enum ObjectListView {
         let showsSelection = !list.rows.isEmpty && !state.isSnapshot
         let selectedRow = showsSelection ? list.cursor : nil
         drawRows(list, state, layout.table, list.top(height: layout.rowCount), selectedRow, &canvas)
-        if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
+        if list.rows.isEmpty {
+            let areaBelowHeadings = TitledBox.inside(layout.box).below(1)
+            drawEmpty(listing, state, in: areaBelowHeadings, &canvas)
+        }
         guard let area = layout.preview, let row = list.selectedRow else { return }
-        let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
+        let unlimitedWidth = Int.max
+        let name = listing.columns.first(where: \.isName)?.text(row, unlimitedWidth) ?? row.ref.name
         let hasRoomForDetail = area.rows > Preview.sentenceRows
         let preview = hasRoomForDetail ? panel.preview(row.ref, state) : Preview()
         preview.draw(row.ref, name, words: explanation(listing, state), state, in: area, &canvas)
@@ -63,10 +67,13 @@ package enum ObjectListView {
     private static func drawTitleParts(_ parts: [(String, ThemeRole)], inBorderOf box: Rect, _ canvas: inout Canvas) {
         // A corner and a dash take two columns on each side, and each part has a space on each side.
         var widthLeft = box.columns - 4
-        let fittingCount = parts.prefix { text, _ in
+        var fittingCount = 0
+        for (text, _) in parts {
             widthLeft -= TextWidth.of(text) + 2
-            return widthLeft >= 0
-        }.count
+            guard widthLeft >= 0 else { break }
+            fittingCount += 1
+        }
+        // The first part stays in the upper border even if it is too wide.
         let upperCount = max(1, fittingCount)
         canvas.putInBorder(Array(parts.prefix(upperCount)), column: 2, row: box.row, of: box)
         canvas.putInBorder(Array(parts.dropFirst(upperCount)), column: 2, row: box.endRow - 1, of: box)
@@ -87,16 +94,20 @@ package enum ObjectListView {
     private static func drawFilter(
         _ field: TextField, _ listing: Listing, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas
     ) {
-        let width = min(40, box.columns / 2 - 4)
-        canvas.put("/", .key, column: 2, row: box.row)
-        canvas.put(field: field, column: 3, row: box.row, width: width)
+        let slashColumn = 2
+        let fieldColumn = slashColumn + 1
+        let maxWidth = 40
+        // The field ends one column before the middle at the latest, which leaves room for the text after it.
+        let width = min(maxWidth, box.columns / 2 - fieldColumn - 1)
+        canvas.put("/", .key, column: slashColumn, row: box.row)
+        canvas.put(field: field, column: fieldColumn, row: box.row, width: width)
         let loadedCount = listing.scope(state)?.loaded ?? 0
         let matches =
             listing.arranger.matches(field.text, state.monitor)
             ?? "\(state.list.rows.count.grouped) of \(loadedCount.grouped) loaded rows match"
         let error = filterError(field.text, state)
         canvas.putInBorder(
-            [(error ?? matches, error == nil ? .dim : .critical)], column: 3 + width, row: box.row, of: box)
+            [(error ?? matches, error == nil ? .dim : .critical)], column: fieldColumn + width, row: box.row, of: box)
     }
 
     // MARK: Table
@@ -135,7 +146,8 @@ package enum ObjectListView {
             // If the endpoint has a problem, `drawEmpty` shows that instead.
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
-        if !state.list.filter.isEmpty || state.list.problemsOnly {
+        let hasAppliedFilter = !state.list.filter.isEmpty || state.list.problemsOnly
+        if hasAppliedFilter {
             return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."
         }
         if let field = state.typedFilter, !field.text.isEmpty {

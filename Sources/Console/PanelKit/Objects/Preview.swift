@@ -45,7 +45,8 @@ package struct Preview {
         /// The aside, if it stands beside the box. It is drawn last, because it is as tall as the box.
         var asideAtRight: Aside?
 
-        var minBoxRows: Int { asideAtRight?.size.rows ?? 0 }
+        /// The height of the aside at the right, which the box must at least match; 0 if there is none.
+        var asideRows: Int { asideAtRight?.size.rows ?? 0 }
     }
 
     /// The text in the box, wrapped to its width: the row's description, and the detail below it.
@@ -73,7 +74,7 @@ package struct Preview {
 
         // If a tall screen has more spare rows than the charts can use, fill them with tables of related objects.
         // `RelatedObjects` then draws the charts too.
-        let wantedRows = max(placement.minBoxRows, content.neededRows)
+        let wantedRows = max(placement.asideRows, content.neededRows)
         let spareRows = placement.area.rows - wantedRows
         let maxChartRows = charts.isEmpty ? 0 : TimeChart.maxRows
         if state.isTall, spareRows > maxChartRows {
@@ -89,9 +90,9 @@ package struct Preview {
         let height = charts.isEmpty ? rest.rows : Self.boxHeightAboveCharts(content, placement, isTall: state.isTall)
         let box = Rect(column: rest.column, row: rest.row, columns: placement.boxWidth, rows: height)
         TimeChart.draw(charts, state, in: rest.below(height), &canvas)
-        placement.asideAtRight?.draw(
-            Rect(column: placement.boxWidth, row: rest.row, columns: area.columns - placement.boxWidth, rows: height),
-            &canvas)
+        let asideWidth = area.columns - placement.boxWidth
+        let asideArea = Rect(column: placement.boxWidth, row: rest.row, columns: asideWidth, rows: height)
+        placement.asideAtRight?.draw(asideArea, &canvas)
         drawBox(content, title: detail?.title ?? name, state, in: box, &canvas)
     }
 
@@ -100,10 +101,12 @@ package struct Preview {
     private func placeAside(in area: Rect, _ canvas: inout Canvas) -> Placement {
         var placement = Placement(area: area, boxWidth: area.columns)
         guard let aside else { return placement }
-        if area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
+        let fitsAtRight = area.columns - aside.size.columns >= Self.minWidth && area.rows >= aside.size.rows
+        let fitsBelowSentence = area.rows - aside.size.rows >= Self.sentenceRows
+        if fitsAtRight {
             placement.asideAtRight = aside
             placement.boxWidth = area.columns - aside.size.columns
-        } else if area.rows - aside.size.rows >= Self.sentenceRows {
+        } else if fitsBelowSentence {
             placement.area = area.top(area.rows - aside.size.rows)
             aside.draw(area.below(placement.area.rows), &canvas)
         }
@@ -131,7 +134,7 @@ package struct Preview {
     private static func boxHeightAboveCharts(_ content: Content, _ placement: Placement, isTall: Bool) -> Int {
         let rows = placement.area.rows
         let maxHeight = isTall ? rows - max(TimeChart.minRows, rows / 4) : rows / 2
-        let minHeight = max(placement.minBoxRows, minBoxRows, borderRows + content.sentence.count)
+        let minHeight = max(placement.asideRows, minBoxRows, borderRows + content.sentence.count)
         let height = max(minHeight, min(content.neededRows, maxHeight))
         let leavesRoomForChart = rows - height >= TimeChart.minRows
         return leavesRoomForChart ? height : rows
@@ -149,7 +152,8 @@ package struct Preview {
         let gap = showsEverything ? content.gap : 0
         let hiddenCount = drawDetail(content.detail, state, in: inside.below(content.sentence.count + gap), &canvas)
         let moreHint = "\(state.keyName(of: .open)) shows \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines")"
-        let showsHint = hiddenCount > 0 && !state.isSnapshot
+        let canPressKeys = !state.isSnapshot
+        let showsHint = hiddenCount > 0 && canPressKeys
         TitledBox(title, note: showsHint ? moreHint : nil).drawBorder(in: box, &canvas)
     }
 
@@ -182,7 +186,7 @@ extension ObjectDetail {
             if case .row(let text, _, _) = line { visibleRows.append(text) }
         }
         let visibleText = visibleRows.joined(separator: " ").lowercased()
-        // Ignore the object's name at the start of the description, because the box shows it as its title.
+        // Ignore a leading "name: " in the description, because the box shows the object's name as its title.
         let sentences = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""
         return !sentences.isEmpty && sentences.split(separator: ". ").allSatisfy { visibleText.contains($0) }
     }

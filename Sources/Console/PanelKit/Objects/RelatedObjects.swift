@@ -71,7 +71,8 @@ package struct RelatedObjects {
         guard state.isTall, area.rows - needed >= minRows else { return area }
         let related = make()
         let charts = related.charts.filter(\.hasValues)
-        let chartRows = charts.isEmpty ? 0 : min(area.rows - needed, TimeChart.maxRows + 1)
+        let gapBelowCharts = 1
+        let chartRows = charts.isEmpty ? 0 : min(area.rows - needed, TimeChart.maxRows + gapBelowCharts)
         TimeChart.draw(charts, state, in: area.below(needed).top(chartRows), &canvas)
         related.drawLists(in: area.below(needed + chartRows), state, &canvas)
         return area.top(needed)

@@ -78,7 +78,8 @@ package struct TimeChart {
             let ownerTitle = position == 0 ? owner : nil
             let title = ownerTitle ?? charts[index].title
             // A note in the border needs a corner, a dash and a space on each side.
-            let note = takeNote(from: &unchartedFigures, width: box.columns - 6)
+            let noteMargin = 3
+            let note = takeNote(from: &unchartedFigures, width: box.columns - 2 * noteMargin)
             TitledBox(title, count: axis.span.rawValue, key: spanKey, note: note).drawBorder(in: box, &canvas)
             plots[index].draw(in: TitledBox.inside(box), axis: axis, &canvas)
             if state.showsOldFigures { canvas.restyle(TitledBox.inside(box), .stale) }
@@ -98,7 +99,8 @@ package struct TimeChart {
     private static func drawFigures(_ figures: [Phrase], of owner: String?, in area: Rect, _ canvas: inout Canvas) {
         let boxRows = 3
         guard area.rows >= boxRows else {
-            canvas.put(figures, column: area.column + 2, row: area.row, end: area.endColumn, gap: 3)
+            let columnAsInBox = area.column + 2
+            canvas.put(figures, column: columnAsInBox, row: area.row, end: area.endColumn, gap: 3)
             return
         }
         canvas.draw(TitledBox(owner ?? "Now"), in: area.top(boxRows)) { $0.put(figures, row: 0, gap: 3) }

@@ -46,21 +46,23 @@ package struct Frame: Hashable, Sendable {
     ) -> Int {
         guard row >= 0, row < size.rows, column < size.columns else { return 0 }
         let start = Rect.clamped(column)
-        let end = min(size.columns, start + max(Rect.clamped(width ?? size.columns - start), 0))
+        let columnsToRightEdge = size.columns - start
+        let allowedWidth = max(Rect.clamped(width ?? columnsToRightEdge), 0)
+        let end = min(size.columns, start + allowedWidth)
         var pen = start
-        for (glyph, width) in GlyphSequence(text) {
+        for (glyph, glyphWidth) in GlyphSequence(text) {
             if pen >= end { break }
-            if pen >= 0, pen + width <= end {
-                set(Cell(glyph: glyph, width: UInt8(truncatingIfNeeded: width), style: style), pen, row)
+            if pen >= 0, pen + glyphWidth <= end {
+                set(Cell(glyph: glyph, width: UInt8(truncatingIfNeeded: glyphWidth), style: style), pen, row)
             } else {
                 // A wide character that is cut by an edge leaves a blank in its visible half.
                 let visibleStart = max(pen, 0)
-                let visibleEnd = max(min(pen + width, end), visibleStart)
+                let visibleEnd = max(min(pen + glyphWidth, end), visibleStart)
                 for column in visibleStart..<visibleEnd {
                     set(Cell(glyph: .space, width: 1, style: style), column, row)
                 }
             }
-            pen += width
+            pen += glyphWidth
         }
         return min(pen, end) - start
     }
@@ -122,8 +124,9 @@ package struct Frame: Hashable, Sendable {
     private mutating func setClipped(_ cell: Cell, _ x: Int, _ y: Int) {
         // A cell of width 0 is the right half of a wide character, which is stored together with its left half.
         guard cell.width > 0 else { return }
-        let fits = contains(x + Int(cell.width) - 1, y)
-        if fits, x >= 0 {
+        let lastColumn = x + Int(cell.width) - 1
+        let isWhollyInside = contains(lastColumn, y) && x >= 0
+        if isWhollyInside {
             set(cell, x, y)
         } else {
             for column in x..<x + Int(cell.width) where contains(column, y) {
@@ -146,7 +149,8 @@ package struct Frame: Hashable, Sendable {
             let base = cells[index].glyph.base
             let newBase = replacement(base)
             let isBaseKeptWithMarks = keepsMarks && newBase == base
-            if isBaseKeptWithMarks || cells[index].glyph == Glyph(newBase) { continue }
+            let isUnchanged = isBaseKeptWithMarks || cells[index].glyph == Glyph(newBase)
+            if isUnchanged { continue }
             let isWide = cells[index].width == 2
             cells[index].glyph = Glyph(newBase)
             cells[index].width = 1

@@ -26,7 +26,7 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     }
 
     /// The name of the 24-bit colour variant of a terminfo entry, such as `xterm-direct` for `xterm-256color`. Returns
-    /// `nil` unless `COLORTERM` says that the terminal shows such colours, or if `NO_COLOR` is set.
+    /// `nil` if `NO_COLOR` is set, if `COLORTERM` does not announce such colours, or if `term` is that variant already.
     package static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
         if let noColor, !noColor.isEmpty { return nil }
         guard let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),

@@ -65,8 +65,11 @@ struct ColorPairs {
         let foreground = Self.number(style.foreground)
         let background = Self.number(style.background)
         // Pair 0 is predefined as the terminal's default colours.
-        if foreground < 0, background < 0 { return 0 }
-        let key = UInt64(UInt32(bitPattern: foreground)) << 32 | UInt64(UInt32(bitPattern: background))
+        let hasDefaultColors = foreground < 0 && background < 0
+        if hasDefaultColors { return 0 }
+        let upperHalf = UInt64(UInt32(bitPattern: foreground)) << 32
+        let lowerHalf = UInt64(UInt32(bitPattern: background))
+        let key = upperHalf | lowerHalf
         if let existingPair = pairs[key] { return existingPair }
         guard next < limit, init_extended_pair(next, foreground, background) == OK else {
             areExhausted = true

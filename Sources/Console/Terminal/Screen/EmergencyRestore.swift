@@ -26,11 +26,16 @@ enum EmergencyRestore {
     private nonisolated(unsafe) static let formerActions = UnsafeMutablePointer<sigaction>.allocate(
         capacity: signalSlots)
     /// Runs once per process, because exit handlers cannot be removed.
-    private static let prepared: Void = {
+    private static let oneTimeSetup: Void = {
         plan.initialize(to: nil)
         formerActions.initialize(repeating: sigaction(), count: signalSlots)
         atexit { EmergencyRestore.restoreNow() }
     }()
+
+    /// Where the action is kept that a signal had before its handler was installed.
+    private static func formerAction(of signal: Int32) -> UnsafeMutablePointer<sigaction> {
+        formerActions + Int(signal)
+    }
 
     /// Stores what ``restoreNow()`` will need, and installs the handlers for traps. Call it on the thread that owns the
     /// screen, before the terminal is changed.
@@ -38,12 +43,12 @@ enum EmergencyRestore {
         streams: StreamRedirection, output: Int32, settings: termios, sequence: [UInt8], message: String
     ) {
         // Reading this lazy static runs its initialiser the first time.
-        _ = prepared
+        _ = oneTimeSetup
         plan.pointee = Plan(
             streams: streams, output: output, settings: settings, sequence: copy(sequence),
             message: copy(Array(message.utf8)))
         for trap in traps {
-            warren_handle_signal(trap, { EmergencyRestore.handleTrap($0) }, formerActions + Int(trap))
+            warren_handle_signal(trap, { EmergencyRestore.handleTrap($0) }, formerAction(of: trap))
         }
     }
 
@@ -53,7 +58,7 @@ enum EmergencyRestore {
     /// Removes the handlers and frees the memory after the screen was closed.
     static func dismiss() {
         guard let oldPlan = plan.pointee else { return }
-        for trap in traps { warren_restore_signal(trap, formerActions + Int(trap)) }
+        for trap in traps { warren_restore_signal(trap, formerAction(of: trap)) }
         plan.pointee = nil
         oldPlan.sequence.deallocate()
         oldPlan.message.deallocate()
@@ -79,7 +84,7 @@ enum EmergencyRestore {
             restoreNow()
             _ = write(STDERR_FILENO, armedPlan.message.baseAddress, armedPlan.message.count)
         }
-        warren_restore_signal(signal, formerActions + Int(signal))
+        warren_restore_signal(signal, formerAction(of: signal))
         // The raised signal stays pending until this handler returns.
         raise(signal)
     }

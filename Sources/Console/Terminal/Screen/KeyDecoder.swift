@@ -6,6 +6,9 @@ struct KeyDecoder {
     static let pasteStart: Int32 = 2_000
     static let pasteEnd: Int32 = 2_001
 
+    /// The key codes of the function keys, from F1 upwards.
+    private static let functionKeyCodes = (warren_key_f0 + 1)...(warren_key_f0 + Int32(Key.highestFunction))
+
     /// The text pasted so far; `nil` outside of a paste.
     private(set) var pasted: String.UnicodeScalarView?
     private var pastedBytes = 0
@@ -51,15 +54,16 @@ struct KeyDecoder {
     /// Alt is ignored, and so is every code inside a paste except its end marker.
     mutating func code(_ code: Int32) -> InputEvent? {
         // Some terminals send Alt and an arrow as Escape and that arrow.
-        let followsSingleEscape = sequence?.escapesAtPause == 1
+        let pendingEscapes = sequence?.escapesAtPause
+        let isWithAlt = pendingEscapes == 1
         sequence = nil
         switch code {
         case Self.pasteStart:
-            pasted = pasted ?? String.UnicodeScalarView()
+            if pasted == nil { pasted = String.UnicodeScalarView() }
             return nil
         case Self.pasteEnd: return endPaste()
         default:
-            guard pasted == nil, !followsSingleEscape else { return nil }
+            guard pasted == nil, !isWithAlt else { return nil }
             return Self.key(code: code).map(InputEvent.key)
         }
     }
@@ -100,11 +104,12 @@ struct KeyDecoder {
         case KEY_DOWN, KEY_SF: .down
         case KEY_LEFT, KEY_SLEFT: .left
         case KEY_RIGHT, KEY_SRIGHT: .right
+        // Some terminals send the codes of the VT220's Find and Select keys for Home and End.
         case KEY_HOME, KEY_FIND, KEY_SHOME, KEY_A1: .home
         case KEY_END, KEY_SELECT, KEY_SEND, KEY_C1: .end
         case KEY_PPAGE, KEY_A3: .pageUp
         case KEY_NPAGE, KEY_C3: .pageDown
-        case warren_key_f0 + 1...warren_key_f0 + Int32(Key.highestFunction): .function(Int(code - warren_key_f0))
+        case functionKeyCodes: .function(Int(code - warren_key_f0))
         default: nil
         }
     }

@@ -15,9 +15,12 @@ enum Palette {
     static func components(_ index: UInt8) -> (UInt8, UInt8, UInt8) {
         if index < 16 { return ansi[Int(index)] }
         if index >= 232 {
-            let grey = 8 + 10 * (index - 232)
+            let darkestGrey: UInt8 = 8
+            let greyStep: UInt8 = 10
+            let grey = darkestGrey + greyStep * (index - 232)
             return (grey, grey, grey)
         }
+        // Written in base 6, the index within the cube has one digit each for red, green and blue.
         let cubeIndex = Int(index) - 16
         return (cube[cubeIndex / 36], cube[cubeIndex / 6 % 6], cube[cubeIndex % 6])
     }
@@ -83,11 +86,12 @@ enum Palette {
         var leastDistance = Int.max
         for index in range {
             let (r, g, b) = components(index)
-            let mean = (Int(red) + Int(r)) / 2
+            let meanRed = (Int(red) + Int(r)) / 2
             let dr = Int(red) - Int(r)
             let dg = Int(green) - Int(g)
             let db = Int(blue) - Int(b)
-            let distance = (512 + mean) * dr * dr / 256 + 4 * dg * dg + (767 - mean) * db * db / 256
+            // Green has the weight 4. Red and blue have weights from 2 to 3, depending on how red the colours are.
+            let distance = (512 + meanRed) * dr * dr / 256 + 4 * dg * dg + (767 - meanRed) * db * db / 256
             if distance < leastDistance {
                 nearestIndex = index
                 leastDistance = distance

@@ -18,7 +18,8 @@ extension Screen {
         ]
         let isPasting = decoder.pasted != nil
         let timeout_ms = Self.pollTimeout(timeout, isPasting: isPasting)
-        let readyCount = signals.whileUnblocked { poll(&sources, 3, timeout_ms) }
+        let sourceCount = sources.count
+        let readyCount = signals.whileUnblocked { poll(&sources, numericCast(sourceCount), timeout_ms) }
         // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
         var events = signals.pipe.drain().compactMap { respond(toSignal: Int32($0)) }
         if readyCount <= 0, events.isEmpty {
@@ -48,7 +49,8 @@ extension Screen {
 
     /// Reads the input that `poll` has reported, and notices if the terminal is gone.
     private func receiveInput(into events: inout [InputEvent]) {
-        if ContinuousClock.now - lastInput > Self.sequenceTimeout { decoder.dropSequence() }
+        let isTooLateForEscapeSequence = ContinuousClock.now - lastInput > Self.sequenceTimeout
+        if isTooLateForEscapeSequence { decoder.dropSequence() }
         lastInput = .now
         decodePendingInput(into: &events)
         if isInputGone() { events.append(.terminate(signal: SIGHUP)) }

@@ -286,8 +286,10 @@ package final class Screen {
         if isatty(STDOUT_FILENO) != 1 { throw .notATerminal(stream: "standard output") }
         guard let value = getenv("TERM"), value.pointee != 0 else { throw .missingTerm }
         let requestedTerm = String(cString: value)
-        var result: Int32 = 0
-        guard let term = descriptions(for: requestedTerm).first(where: { setupterm($0, STDOUT_FILENO, &result) == OK })
+        // Without a place for its status, `setupterm` would end the process when it fails.
+        var unusedStatus: Int32 = 0
+        let candidates = descriptions(for: requestedTerm)
+        guard let term = candidates.first(where: { setupterm($0, STDOUT_FILENO, &unusedStatus) == OK })
         else {
             throw .unknownTerm(requestedTerm)
         }
@@ -297,8 +299,8 @@ package final class Screen {
             for: term, colorTerm: variable("COLORTERM"), noColor: variable("NO_COLOR"))
         guard let directTerm else { return term }
         // If the direct-colour entry is not installed, go back to the terminal's own entry.
-        if setupterm(directTerm, STDOUT_FILENO, &result) == OK, tigetflag("RGB") > 0 { return directTerm }
-        setupterm(term, STDOUT_FILENO, &result)
+        if setupterm(directTerm, STDOUT_FILENO, &unusedStatus) == OK, tigetflag("RGB") > 0 { return directTerm }
+        setupterm(term, STDOUT_FILENO, &unusedStatus)
         return term
     }
 
@@ -345,6 +347,7 @@ package final class Screen {
             mouseinterval(0)
             mousemask(mmask_t(warren_all_mouse_events), nil)
         }
+        // Make curses put the cursor where it was asked to, instead of leaving it where the drawing ended.
         leaveok(warren_stdscr(), false)
         // Save these settings, so that curses returns to them whenever the screen takes the terminal again.
         def_prog_mode()

@@ -24,8 +24,10 @@ enum TerminalSequences {
         var bytes = pasteOff
         let supportsMouse = capability("kmous") != nil
         if supportsMouse {
+            // These are xterm's modes for clicks, dragging, any motion, and decimal coordinates.
             for mouseMode in [1000, 1002, 1003, 1006] { bytes += Array("\u{1B}[?\(mouseMode)l".utf8) }
         }
+        // These are terminfo's names for plain text, default colours, normal cursor, normal keypad and main screen.
         for name in ["sgr0", "op", "cnorm", "rmkx", "rmcup"] { bytes += capability(name) ?? [] }
         return bytes + Array("\r\n".utf8)
     }
@@ -40,8 +42,13 @@ enum TerminalSequences {
         let limit = throughScreen ? maxCopyBytesThroughScreen : maxCopyBytes
         let encoded = Data(text.utf8).base64EncodedData()
         guard encoded.count <= limit else { return nil }
-        let request = Array("\u{1B}]52;c;".utf8) + Array(encoded) + [0x07]
-        return throughScreen ? Array("\u{1B}P".utf8) + request + Array("\u{1B}\\".utf8) : request
+        let setClipboard = Array("\u{1B}]52;c;".utf8)
+        let bell: UInt8 = 0x07
+        let request = setClipboard + Array(encoded) + [bell]
+        guard throughScreen else { return request }
+        let controlStringStart = Array("\u{1B}P".utf8)
+        let controlStringEnd = Array("\u{1B}\\".utf8)
+        return controlStringStart + request + controlStringEnd
     }
 
     /// Writes all bytes to the terminal, bypassing curses. They cannot overtake curses' output, because its buffer is

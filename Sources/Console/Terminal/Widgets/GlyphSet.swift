@@ -12,9 +12,9 @@ package enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
     /// The largest set that a terminal can draw. `term` is the value of `TERM`, and `isUTF8` describes the locale.
     package static func best(term: String, isUTF8: Bool) -> GlyphSet {
         guard isUTF8 else { return .ascii }
-        for prefix in ["vt1", "vt2", "vt3", "vt5", "ansi", "dumb", "sun", "cons25"] where term.hasPrefix(prefix) {
-            return .ascii
-        }
-        return term == "linux" || term.hasPrefix("linux-") ? .block : .braille
+        let oldTerminalPrefixes = ["vt1", "vt2", "vt3", "vt5", "ansi", "dumb", "sun", "cons25"]
+        if oldTerminalPrefixes.contains(where: { term.hasPrefix($0) }) { return .ascii }
+        let isLinuxConsole = term == "linux" || term.hasPrefix("linux-")
+        return isLinuxConsole ? .block : .braille
     }
 }

@@ -86,7 +86,8 @@ package struct TextField: Hashable, Sendable {
         let (allLines, currentIndex) = lines
         // Each earlier line is followed by a newline.
         let lineStart = allLines[..<targetIndex].reduce(0) { $0 + $1.characters.count + 1 }
-        let column = min(allLines[currentIndex].cursor, allLines[targetIndex].characters.count)
+        let currentColumn = allLines[currentIndex].cursor
+        let column = min(currentColumn, allLines[targetIndex].characters.count)
         cursor = lineStart + column
     }
 

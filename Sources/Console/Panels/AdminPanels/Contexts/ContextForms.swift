@@ -52,7 +52,8 @@ extension Form {
             name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
         context.user = text(.user)
         context.tunnelCommand = text(.tunnel)
-        // The path is made absolute, because config.yaml resolves relative paths against its own directory.
+        // The path is made absolute, because config.yaml resolves relative paths against its own directory. A path
+        // that begins with `~/` is kept, because it is expanded when the file is read.
         let authorityPath = text(.authorityFile)
         let needsNoResolving = authorityPath.isEmpty || authorityPath.hasPrefix("~/")
         context.authorities =
@@ -81,7 +82,8 @@ extension Form {
             if address.sendsPasswordUnencrypted, !isPlain {
                 throw Problem(.plainHTTP, "\(address.name) is another machine: use https, or allow plain HTTP")
             }
-            urls.append(isPlain ? address.url(like: "http://") : address.urls[0])
+            let likeliestURL = address.urls[0]
+            urls.append(isPlain ? address.url(like: "http://") : likeliestURL)
         }
         if urls.isEmpty { throw Problem(.address, "type the address of the management API, such as mq.example:15671") }
         return urls

@@ -18,7 +18,8 @@ package struct ContextList: Sendable {
         lines = broker.contexts.map { ContextLine(label: $0, isCurrent: $0.name == broker.context?.name) }
     }
 
-    /// Adds lines for the contexts that have none. Polling then restarts for all of them.
+    /// Makes the lines match the contexts in `broker`, keeping what is known of those that had a line already. Polling
+    /// then restarts for all of them.
     package mutating func extend(to broker: BrokerSettings) {
         let freshLines = ContextList(broker).lines
         lines = freshLines.map { freshLine in lines.first { $0.label == freshLine.label } ?? freshLine }

@@ -95,7 +95,9 @@ enum ContextRows {
         guard let line = state.list.selection.flatMap({ state.contextList[$0] }) else { return nil }
         let health = state.health(of: line)
         let switchHint = line.isCurrent ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
-        let canAskForPassword = line.error.map(line.label.asksForLogin) == true && !line.isCurrent
+        let needsPassword = line.error.map { line.label.asksForLogin(after: $0) } ?? false
+        // The password is asked for when switching to a context, and the current one cannot be switched to.
+        let canAskForPassword = needsPassword && !line.isCurrent
         let text =
             switch health {
             case .ok: "no node is down, no alarm; its queues are not checked here. \(switchHint)"

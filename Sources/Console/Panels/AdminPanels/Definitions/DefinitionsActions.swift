@@ -100,7 +100,8 @@ extension Mutation {
             onlyReads: true,
             didEnd: { state, result in
                 guard case .success(.compared(let comparison)) = result else { return [] }
-                let importHint = comparison.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
+                let hasNothingToImport = comparison.sentCount == 0
+                let importHint = hasNothingToImport ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
                 return DefinitionsPanel.show(comparison, at: state.now) + [
                     .status(StatusMessage(outcome: .accepted, text: "Compared; nothing was sent\(importHint)."))
                 ]
@@ -148,8 +149,9 @@ extension Mutation {
             let countText = sentCount.counting("definition")
             let text =
                 "import: \(countText) sent; compared again: \(newComparison.summary)"
+            let isNothingLeftToImport = newComparison.sentCount == 0
             return DefinitionsPanel.show(newComparison, at: state.now) + [
-                .status(StatusMessage(outcome: newComparison.sentCount == 0 ? .accepted : .failed, text: text))
+                .status(StatusMessage(outcome: isNothingLeftToImport ? .accepted : .failed, text: text))
             ]
         case .failure(.notBegun): return []
         case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]

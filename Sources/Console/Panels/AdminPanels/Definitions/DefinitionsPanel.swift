@@ -50,10 +50,9 @@ package struct DefinitionsPanel: ListPanel {
         let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
         for (title, side) in sides {
             // A definition that both sides have gets both sections, even if one side has only default values.
-            let existsOnThisSide = difference.fields.contains { field in
-                difference.isInBoth || field[keyPath: side] != nil
-            }
-            guard existsOnThisSide else { continue }
+            let hasValues = difference.fields.contains { $0[keyPath: side] != nil }
+            let isInBothWithFields = difference.isInBoth && !difference.fields.isEmpty
+            guard hasValues || isInBothWithFields else { continue }
             detail.head(title)
             for field in difference.fields { detail.add(field.name, field[keyPath: side] ?? "default") }
         }
@@ -68,7 +67,9 @@ package struct DefinitionsPanel: ListPanel {
             // The headline goes in the list's lower border, so it is left out while a difference is open.
             guard state.list.opened == nil else { return }
             let box = state.listLayout.box
-            let headline = TextWidth.cutMiddle(comparison.headline, box.columns - 6)
+            // Each side has a corner, a dash and a space.
+            let marginWidth = 6
+            let headline = TextWidth.cutMiddle(comparison.headline, box.columns - marginWidth)
             canvas.putInBorder([(headline, .title)], column: 2, row: box.endRow - 1, of: box)
             return
         }
@@ -82,10 +83,12 @@ package struct DefinitionsPanel: ListPanel {
         _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
         let height = canvas.size.rows
+        let keyColumn = 1
+        let gapAfterKey = 2
         var row = 0
         for (key, text, role) in helpParagraphs(comparison, state) {
-            let textColumn = key.isEmpty ? 0 : 3 + TextWidth.of(key)
-            if row < height { canvas.put(key, .key, column: 1, row: row) }
+            let textColumn = key.isEmpty ? 0 : keyColumn + TextWidth.of(key) + gapAfterKey
+            if row < height { canvas.put(key, .key, column: keyColumn, row: row) }
             let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - textColumn)
             for line in lines where row < height {
                 canvas.put(line, role, column: textColumn, row: row)

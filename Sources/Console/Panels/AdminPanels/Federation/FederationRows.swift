@@ -27,9 +27,10 @@ enum FederationRows {
     ]
 
     static func row(_ link: FederationLink, showsVhost: Bool) -> Row<FederationLink> {
-        Row(
+        let needsAttention = link.role != .text
+        return Row(
             link.ref, link, showsVhost: showsVhost, words: "\(link.ref.name): \(link.stateDescription)",
-            role: link.role == .text ? .dim : link.role)
+            role: needsAttention ? link.role : .dim)
     }
 }
 

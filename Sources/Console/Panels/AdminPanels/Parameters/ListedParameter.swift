@@ -32,9 +32,9 @@ struct ListedParameter: Hashable, Sendable, Encodable {
     /// not hidden.
     static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> [ListedParameter] {
         let endpoint = try endpoint.configuring
-        let globals = try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters
+        let globalParameters = try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters
         let runtimeParameters = try await endpoint.runtimeParameters(vhost: vhost)
-        return globals.map { ListedParameter(component: global, name: $0.name, value: $0.value) }
+        return globalParameters.map { ListedParameter(component: Self.global, name: $0.name, value: $0.value) }
             + runtimeParameters.map {
                 ListedParameter(vhost: $0.vhost, component: $0.component, name: $0.name, value: $0.value)
             }

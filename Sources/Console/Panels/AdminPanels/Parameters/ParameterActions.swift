@@ -141,9 +141,10 @@ extension Form {
     /// The fields that name a new parameter.
     private static func identityFields(_ state: any PanelContext) -> [Field] {
         let pluginComponents = ["shovel", "federation-upstream", "federation-upstream-set"]
+        let lacksPlugins = state.monitor.capabilities?.product == .warren
         let components =
             [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
-            + (state.monitor.capabilities?.product == .warren ? [] : pluginComponents)
+            + (lacksPlugins ? [] : pluginComponents)
         return [
             .text(.name),
             .suggestion(.component, ListedParameter.global).completing(.fixed(components))

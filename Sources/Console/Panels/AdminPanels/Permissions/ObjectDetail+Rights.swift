@@ -13,6 +13,18 @@ extension ObjectDetail {
     /// The total width, in columns, of the border, its padding and a row's indentation.
     private static let marginWidth = 6
 
+    /// The widths in a table of rights, in columns. Those of names and cells include the space after the text.
+    private enum TableWidth {
+        static let wideCell = 11
+        static let narrowCell = 6
+        /// A narrower table has narrow cells.
+        static let minForWideCells = 64
+        static let minName = 4
+        /// The width of the names if there is room, unless one of them needs more.
+        static let usualName = 32
+        static let gapAfterName = 2
+    }
+
     /// Describes a user's rights in a vhost. If `listsObjects` is true, it also lists the queues and exchanges.
     init(rightsOf cell: PermissionCell, listsObjects: Bool, _ state: any PanelContext) {
         self.init()
@@ -60,7 +72,8 @@ extension ObjectDetail {
     /// Adds a line for a permission, with a link to its cell in the Permissions panel.
     package mutating func add(_ permission: PermissionInfo, named name: String) {
         let link = Link(opens: .permission(user: permission.user, vhost: permission.vhost))
-        let paddedName = TextWidth.padRight(name, max(20, TextWidth.of(name)))
+        let minNameWidth = 20
+        let paddedName = TextWidth.padRight(name, max(minNameWidth, TextWidth.of(name)))
         lines.append(.row("\(paddedName)  \(permission.expressions)", .text, link))
     }
 
@@ -85,10 +98,10 @@ extension ObjectDetail {
     ) {
         let usableObjects = objects.filter(\.allowsAny)
         let listedObjects = (usableObjects + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
-        let cellWidth = width >= 64 ? 11 : 6
-        let preferredNameWidth = listedObjects.reduce(32) { max($0, TextWidth.of($1.name) + 2) }
+        let cellWidth = width >= TableWidth.minForWideCells ? TableWidth.wideCell : TableWidth.narrowCell
+        let preferredNameWidth = max(TableWidth.usualName, listedObjects.widest(\.name) + TableWidth.gapAfterName)
         let widthBesideCells = width - cellWidth * columns.count
-        let nameWidth = max(4, min(widthBesideCells, preferredNameWidth))
+        let nameWidth = max(TableWidth.minName, min(widthBesideCells, preferredNameWidth))
         func line(_ name: String, _ nameColumns: Int, _ cells: [String]) -> String {
             TextWidth.padRight(TextWidth.cutMiddle(name, nameColumns - 1), nameColumns)
                 + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()

@@ -211,6 +211,7 @@ extension Form {
                 expression(.read, existingPermission?.read, "Keys to bind with; {username} and {vhost} are filled in"),
             ], at: now
         ) { fields throws(Problem) in
+            // No name counts as taken, because the form may replace the permission for an exchange that has one.
             try check(newName: fields[.exchange].text, field: .exchange, of: "topic exchange", taken: [])
             for key in [FieldKey.write, .read] { try check(expression: fields[key].text, field: key) }
             return .setTopicPermission(

@@ -15,22 +15,27 @@ enum PermissionMatrixView {
         _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
         _ canvas: inout Canvas
     ) {
-        let longestUser = list.rows.reduce(8) { max($0, TextWidth.of($1.ref.name)) }
+        let minNameWidth = 8
+        let longestUser = list.rows.reduce(minNameWidth) { max($0, TextWidth.of($1.ref.name)) }
         let nameWidth = min(longestUser, area.columns / 3)
         let vhosts = state.matrixVhosts
-        let matrixWidth = max(1, area.columns - nameWidth - 3)
+        // The cursor takes one column before a user's name, and a gap takes two after it.
+        let userColumnWidth = nameWidth + 3
+        let matrixWidth = max(1, area.columns - userColumnWidth)
         let cellWidth = cellWidth(for: vhosts, in: matrixWidth)
+        // Each cell leaves room for the brackets that mark the selection.
+        let textWidth = cellWidth - 2
         let columnsPerPage = matrixWidth / cellWidth
         let selectedColumn = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
         // Scroll the columns a whole page at a time, so that they stay in place while the selection moves.
         let firstColumn = selectedColumn - selectedColumn % columnsPerPage
         let visibleVhosts = vhosts.enumerated().dropFirst(firstColumn).prefix(columnsPerPage)
-        func screenColumn(_ index: Int) -> Int { area.column + nameWidth + 3 + (index - firstColumn) * cellWidth }
+        func screenColumn(_ index: Int) -> Int { area.column + userColumnWidth + (index - firstColumn) * cellWidth }
 
         canvas.put("USER", .header, column: area.column + 1, row: area.row)
         for (index, vhost) in visibleVhosts {
             let role: ThemeRole = index == selectedColumn ? .title : .header
-            canvas.put(TextWidth.cutMiddle(vhost, cellWidth - 2), role, column: screenColumn(index) + 1, row: area.row)
+            canvas.put(TextWidth.cutMiddle(vhost, textWidth), role, column: screenColumn(index) + 1, row: area.row)
         }
         for (line, row) in list.rows.dropFirst(offset).prefix(max(0, area.rows - 1)).enumerated() {
             guard let user = row.item as? ListedUser else { continue }
@@ -41,7 +46,7 @@ enum PermissionMatrixView {
                 column: area.column, row: screenRow)
             for (index, vhost) in visibleVhosts {
                 let cell = PermissionCell(user: user, vhost: vhost)
-                let text = TextWidth.cutEnd(cellText(cell, isWide: cellWidth >= wideCell), max(0, cellWidth - 2))
+                let text = TextWidth.cutEnd(cellText(cell, isWide: cellWidth >= wideCell), max(0, textWidth))
                 let freshRole: ThemeRole = cell.permission == nil ? .dim : .text
                 let role = state.showsOldFigures ? .stale : freshRole
                 if isSelected, index == selectedColumn {

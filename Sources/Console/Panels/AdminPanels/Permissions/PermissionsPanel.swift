@@ -27,6 +27,7 @@ package struct PermissionsPanel: ListPanel {
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let cell = state.cell(ref) else { return nil }
+        // The rights on each queue and exchange are requested only for the cell that is shown in detail.
         let isShownInDetail = ref == objectShownInDetail(state)
         return ObjectDetail(rightsOf: cell, listsObjects: isShownInDetail, state)
     }

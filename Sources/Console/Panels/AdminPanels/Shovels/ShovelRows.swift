@@ -27,9 +27,10 @@ enum ShovelRows {
     ]
 
     static func row(_ shovel: ShovelInfo, showsVhost: Bool) -> Row<ShovelInfo> {
-        Row(
+        let needsAttention = shovel.role != .text
+        return Row(
             shovel.ref, shovel, showsVhost: showsVhost, words: "\(shovel.name): \(shovel.stateDescription)",
-            role: shovel.role == .text ? .dim : shovel.role)
+            role: needsAttention ? shovel.role : .dim)
     }
 }
 
@@ -127,7 +128,8 @@ extension ObjectDetail {
     private mutating func addDefinition(of shovel: ShovelInfo) {
         guard let definition = shovel.definition else {
             head("DEFINITION")
-            let reason = shovel.vhost == nil ? "in the node's advanced.config" : "requires the policymaker tag"
+            let isStaticShovel = shovel.vhost == nil
+            let reason = isStaticShovel ? "in the node's advanced.config" : "requires the policymaker tag"
             lines.append(.row(reason, .dim, nil))
             return
         }

@@ -112,13 +112,14 @@ extension Mutation {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
         logged["password"] = change.password.logged
+        let user = UserInfo(name: change.name, tags: change.tags)
+        let limitChanges = change.limits.changes(as: Setting.userLimit)
         return Mutation(
             words: Words(
                 verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",
                 title: change.name),
             target: ObjectID(vhost: "", name: change.name),
-            changes: [.set(.user(UserInfo(name: change.name, tags: change.tags)))]
-                + change.limits.changes(as: Setting.userLimit), logged: logged, request: change,
+            changes: [.set(.user(user))] + limitChanges, logged: logged, request: change,
             readBlastRadius: { _, _ in
                 BlastRadius { _ in ["This console is logged in as this user."] + change.lockOutWarnings }
             },
@@ -175,7 +176,8 @@ extension Form {
         return .withNextStep(title, verb: verb, warning: warning, fields: fields, at: state.now) {
             fields throws(Problem) in
             let change = try userChange(fields, existingUser, taken: takenNames)
-            return { _ in [change.lockOutWarnings.isEmpty ? .send(.setUser(change)) : .confirm(.setUser(change))] }
+            let locksConsoleOut = !change.lockOutWarnings.isEmpty
+            return { _ in [locksConsoleOut ? .confirm(.setUser(change)) : .send(.setUser(change))] }
         }
     }
 

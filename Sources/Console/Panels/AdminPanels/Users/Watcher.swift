@@ -27,6 +27,7 @@ extension Form {
             guard fields[.password].text == fields[.passwordAgain].text else {
                 throw Problem(.passwordAgain, "type the same password again")
             }
+            // The form has no fields for limits, so there are none to compare.
             let noLimits = try LimitChanges([], [], of: fields[.name].text, known: [:])
             return .addWatcher(
                 UserChange(

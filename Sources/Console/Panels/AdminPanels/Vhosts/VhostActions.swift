@@ -59,11 +59,12 @@ extension Mutation {
         logged["description"] = metadata.map { .string($0.description) }
         logged["tags"] = metadata.map { .array($0.tags.map(JSONValue.string)) }
         logged["default_queue_type"] = metadata?.defaultQueueType.map(JSONValue.string)
+        let metadataChanges: [Change] = metadata.map { [.set(.vhost($0))] } ?? []
         return Mutation(
             words: Words(
                 verb: isNew ? "add" : "change", inProgress: isNew ? "Adding" : "Changing", noun: "vhost", title: name),
             target: ObjectID(vhost: "", name: name),
-            changes: (metadata.map { [.set(.vhost($0))] } ?? []) + limits.changes(as: Setting.vhostLimit),
+            changes: metadataChanges + limits.changes(as: Setting.vhostLimit),
             logged: logged,
             readBlastRadius: { _, _ in
                 BlastRadius { _ in
@@ -111,8 +112,9 @@ extension BlastRadius {
         let definitions = try await endpoint.configuring.definitions(vhost: name)
         let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
+        let lacksPermission = vhost.info.isClosed
         let queueCount =
-            vhost.info.isClosed ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
+            lacksPermission ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
         let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
         let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
         let users = (vhost.permissions ?? []).map(\.user)
@@ -138,34 +140,35 @@ extension Form {
     package static func vhost(_ existingVhost: ListedVhost?, _ state: any PanelContext) -> Form {
         let broker = state.monitor.capabilities
         let takenNames = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
-        let canEditMetadata = existingVhost == nil || broker?.changesVhostDescriptions != false
-        var fields: [Field] = existingVhost == nil ? [.text(.name)] : []
+        let isNew = existingVhost == nil
+        let canEditMetadata = isNew || broker?.changesVhostDescriptions != false
+        var fields: [Field] = isNew ? [.text(.name)] : []
         if canEditMetadata {
             fields.append(.text(.description, existingVhost?.info.description ?? ""))
             fields.append(
                 .text(.tags, existingVhost?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
         let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
-        // The queue type field may also offer "broker's default". That choice is not in this list, so it sets no type.
+        // The choices of the queue type field that name a type. Any other, such as "broker's default", sets no type.
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
             fields.append(queueTypeField(current: existingVhost?.info.defaultQueueType, broker))
         }
         return Form(
             existingVhost.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost",
-            verb: existingVhost == nil ? "Add" : "Save",
+            verb: isNew ? "Add" : "Save",
             warning: canEditMetadata ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
             fields: fields + LimitChanges.fields(ListedVhost.limitNames, existingVhost?.limits ?? [:]), at: state.now
         ) { fields throws(Problem) in
             let name = existingVhost?.info.name ?? fields[.name].text
-            if existingVhost == nil { try check(newName: name, field: .name, of: "vhost", taken: takenNames) }
+            if isNew { try check(newName: name, field: .name, of: "vhost", taken: takenNames) }
             let metadata = VhostMetadata(
                 name: name, description: fields[.description].text, tags: tags(fields[.tags].text),
                 defaultQueueType: typeNames.first { $0 == fields[.queueType].text })
             let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: existingVhost?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
             let changesMetadata = canEditMetadata && metadata != existingVhost?.info.editableMetadata
-            return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: existingVhost == nil)
+            return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: isNew)
         }
     }
 

@@ -32,6 +32,7 @@ package struct ChannelsPanel: ListPanel {
 
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
         let points = monitor.history.object(.channel(ref.id.name))
+        // The subject says whose history to request from the broker, so only the first chart needs one.
         return [
             TimeChart(
                 "Publishes",
@@ -59,6 +60,7 @@ package struct ChannelsPanel: ListPanel {
     /// The client that owns the channel `ref`, as a list of one; empty if its connection is unknown.
     package static func clients(of ref: ObjectRef?, _ monitor: MonitorState) -> [Client] {
         guard let name = ref?.id.name else { return [] }
+        // If the channel is not listed, its name alone still tells which connection it belongs to.
         let channel = monitor.channels.value?.items.first { $0.name == name } ?? ChannelInfo(name: name)
         guard let connection = channel.connectionName else { return [] }
         let title = channel.connectionDetails?.clientTitle ?? connection
@@ -78,6 +80,7 @@ extension ShownProblems {
                     || (channel.messageStats?.returnUnroutable?.value ?? 0) > 0
             case .unconfirmed: (channel.messagesUnconfirmed ?? 0) > 0
             case .silentPublisher: (channel.messageStats?.publish?.value ?? 0) > 0
+            // Any other problem, such as a stuck consumer, is attributed to the channels that hold deliveries.
             default: (channel.messagesUnacknowledged ?? 0) > 0
             }
         }

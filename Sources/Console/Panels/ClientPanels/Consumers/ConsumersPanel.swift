@@ -70,7 +70,9 @@ private func consumer(_ ref: ObjectRef, _ monitor: MonitorState) -> ListedConsum
 /// publisher, or on other queues, are left out.
 private func problemsCaused(by consumer: ListedConsumer, _ state: any PanelContext) -> [Problem] {
     guard let connection = consumer.info.channelDetails?.connectionName else { return [] }
-    return state.problems[.connection(connection)].filter {
-        $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
+    return state.problems[.connection(connection)].filter { problem in
+        let isOnConsumedQueue = problem.subject.type == .queue && problem.subject.id == consumer.info.queue
+        let blamesPublisher = problem.kind == .silentPublisher
+        return isOnConsumedQueue && !blamesPublisher
     }
 }

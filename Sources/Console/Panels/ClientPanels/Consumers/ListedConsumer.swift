@@ -54,6 +54,7 @@ struct ListedConsumer: Sendable {
     func extendingAckWait(from history: History) -> ListedConsumer {
         guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue) else { return self }
         guard let newestPoint = points.last, let lastAckTime = points.lastAckTime else { return self }
+        // Without rates the history shows no acks at all, which would make the wait look too long.
         let queueReportsRates = newestPoint.ack != nil || newestPoint.deliver != nil
         guard queueReportsRates else { return self }
         var consumer = self
@@ -102,7 +103,8 @@ extension PolledList<Page<ListedConsumer>> {
             history.record(channels: channels.values.compactMap(\.first).sorted { $0.name < $1.name }, at: now)
         })
 
-    /// Requests the consumers, then pages of channels until the channel of every consumer is loaded.
+    /// Requests the consumers, then pages of channels until the channel of every consumer is loaded, or until
+    /// ``maxConsumers`` channels are.
     static func fetchConsumers(
         _ endpoint: any Inspecting, vhost: String?
     ) async throws(EndpointError) -> Page<ListedConsumer> {

@@ -27,8 +27,9 @@ enum ClusterStrip {
     /// The width of a column of the matrix: enough for the short node names, within `cellWidths`.
     private static func cellWidth(_ state: any PanelContext) -> Int {
         let names = state.nodeNames
-        let widest = state.monitor.cluster.nodes.widest { names.shortened($0.name) } + 1
-        return min(max(widest, cellWidths.lowerBound), cellWidths.upperBound)
+        let gapWidth = 1
+        let neededWidth = state.monitor.cluster.nodes.widest { names.shortened($0.name) } + gapWidth
+        return min(max(neededWidth, cellWidths.lowerBound), cellWidths.upperBound)
     }
 
     /// The height of the strip; 0 if it is not shown. A short panel shows it only during a probe or a failure.
@@ -52,19 +53,22 @@ enum ClusterStrip {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let cluster = state.monitor.cluster
         let size = canvas.size
-        let preferredMatrixWidth = 4 + heartbeatWidth + cellWidth(state) * (cluster.nodes.count + 1)
+        let borderAndMarginWidth = 4
+        // The matrix has a column for the names of its rows, and one for each node.
+        let cellsPerRow = 1 + cluster.nodes.count
+        let preferredMatrixWidth = borderAndMarginWidth + heartbeatWidth + cellWidth(state) * cellsPerRow
         let hasRoomForBoth = size.columns - preferredMatrixWidth >= minSideColumns
         let pollsEachNode = cluster.isAsked
         let matrixFits = pollsEachNode && preferredMatrixWidth <= size.columns
         let probeTakesAllRoom = state.monitor.probe != nil && !hasRoomForBoth
         let hasMatrix = matrixFits && !probeTakesAllRoom
         let matrixWidth = hasRoomForBoth ? preferredMatrixWidth : size.columns
-        let sideColumn = hasMatrix ? matrixWidth : 0
         if hasMatrix {
-            canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: sideColumn, rows: size.rows)) {
+            canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: matrixWidth, rows: size.rows)) {
                 drawMatrix(cluster, state, &$0)
             }
         }
+        let sideColumn = hasMatrix ? matrixWidth : 0
         guard sideColumn < size.columns else { return }
         let sideArea = Rect(column: sideColumn, row: 0, columns: size.columns - sideColumn, rows: size.rows)
         drawProbeOrEvidence(state, in: sideArea, &canvas)
@@ -102,12 +106,12 @@ enum ClusterStrip {
             let contact = cluster.contacts[node.name]
             let answer = heartbeatText(of: node, in: cluster)
             canvas.put(answer.text, answer.role, column: columnWidth, row: index + 1)
-            for (column, other) in cluster.nodes.enumerated() {
+            for (otherIndex, other) in cluster.nodes.enumerated() {
                 let reachesOther = contact?.reaches[other.name]
                 let reachText = reachesOther.map { $0 ? "yes" : "no" } ?? Figures.notProvided
                 let word = other.name == node.name ? "·" : reachText
                 let reachRole: ThemeRole = reachesOther.map { $0 ? .good : .critical } ?? .dim
-                canvas.put(word, reachRole, column: firstPeerColumn + column * columnWidth, row: index + 1)
+                canvas.put(word, reachRole, column: firstPeerColumn + otherIndex * columnWidth, row: index + 1)
             }
         }
         let (text, role) = summary(cluster)
@@ -131,6 +135,7 @@ enum ClusterStrip {
             return ("Cut link: " + ends.joined(separator: " – "), .critical)
         }
         if cluster.isOutOfContact { return ("No node answers", .critical) }
+        // `servingCount` is a text, which is "?" if the state of any node is unknown.
         let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
         // If some nodes are in an unknown or degraded state, a majority may be neither ruled out nor certain.
@@ -161,6 +166,7 @@ enum ClusterStrip {
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
         let healthyNames = cluster.nodes.filter { !troubledNodes.contains($0) }.map(\.name)
+        // The console sends heartbeats only to the nodes whose addresses it knows.
         let askedNames = healthyNames.filter { cluster.contacts[$0]?.heartbeat != nil }
         let unaskedNames = healthyNames.filter { cluster.contacts[$0]?.heartbeat == nil }
         if !askedNames.isEmpty { texts.append(("Reachable: \(askedNames.joined(separator: ", ")).", .good)) }
@@ -186,12 +192,17 @@ enum ClusterStrip {
         }
         let size = canvas.size
         let names = state.nodeNames
-        let labelWidth = min(22, probe.nodes.widest { names.shortened($0.name) }) + 1
-        let cellCount = max(1, size.columns - labelWidth - 10)
-        // Each cell covers one second, or 2 or 5 seconds if that is needed to keep the latest outage in view.
+        let maxNameWidth = 22
+        let labelWidth = min(maxNameWidth, probe.nodes.widest { names.shortened($0.name) }) + 1
+        let longestOutageWidth = 10
+        let cellCount = max(1, size.columns - labelWidth - longestOutageWidth)
+        // Each cell covers one second, or 2 or 5 seconds if that is needed to keep the latest outage in view. If
+        // even 5 seconds are too few, it covers one second again.
         let lastOutageStart = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
         let timeSinceOutage = probe.end - lastOutageStart
-        let cellMilliseconds = [1_000.0, 2_000, 5_000].first { timeSinceOutage < $0 * Double(cellCount - 2) } ?? 1_000
+        let marginCells = 2
+        let usableCells = Double(cellCount - marginCells)
+        let cellMilliseconds = [1_000.0, 2_000, 5_000].first { timeSinceOutage < $0 * usableCells } ?? 1_000
         // The time at which a cell begins, in milliseconds. The last cell contains the probe's latest time.
         func cellStart(_ index: Int) -> Double {
             let cellsUntilEnd = (probe.end / cellMilliseconds).rounded(.up)

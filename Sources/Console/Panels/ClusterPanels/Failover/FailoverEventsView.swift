@@ -55,8 +55,9 @@ enum FailoverEventsView {
             let isSelected = selectedIndex == top + row
             let isLastRow = row == height - 1
             if isLastRow, hiddenCount > 0, !isSelected {
+                let isNewestFirst = timeline.isLive
+                let word = isNewestFirst ? "earlier" : "more"
                 // This note takes the last row, so it hides one more event.
-                let word = timeline.isLive ? "earlier" : "more"
                 canvas.put("  … and \(hiddenCount + 1) \(word)", .dim, column: 1, row: row)
                 continue
             }
@@ -98,15 +99,18 @@ enum FailoverEventsView {
             ? FailoverWords.offset(event.offset, precision: timeline.precision)
             : FailoverWords.offset(event, precision: timeline.precision)
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
-        canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 9, row: row)
-        let subjectColumn = isNarrow ? 9 : 10
+        let offsetEndColumn = isNarrow ? 8 : 9
+        canvas.put(offset, .dim, endingAt: offsetEndColumn, row: row)
+        let subjectColumn = offsetEndColumn + 1
         let subjectWidth = subjectWidth(in: width)
         let names = state.nodeNames
         canvas.put(
             TextWidth.cutMiddle(names.fit(event.subject, subjectWidth), subjectWidth), .text, column: subjectColumn,
             row: row)
         let textColumn = subjectColumn + subjectWidth + 1
-        let injector = width >= 100 ? state.injector(of: event.event) : nil
+        // A wide list also says who injected the fault behind the event, such as "by you".
+        let isWide = width >= 100
+        let injector = isWide ? state.injector(of: event.event) : nil
         let injectorNote = injector.map { " (\($0))" } ?? ""
         let textWidth = max(1, width - textColumn - 1)
         canvas.put(

@@ -110,9 +110,9 @@ struct FailoverLayout: Hashable, Sendable {
         replicas = replicasColumn < columns ? area(lowerRows, from: replicasColumn) : nil
 
         let labelWidth = Self.labelWidth(in: columns)
-        let wordWidth = Self.wordWidth(in: columns)
+        let statusWidth = Self.statusWidth(in: columns)
         label = margin..<margin + labelWidth
-        words = columns - margin - wordWidth..<columns - margin
+        words = columns - margin - statusWidth..<columns - margin
         cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)
     }
 
@@ -126,7 +126,7 @@ struct FailoverLayout: Hashable, Sendable {
         }
     }
 
-    private static func wordWidth(in columns: Int) -> Int {
+    private static func statusWidth(in columns: Int) -> Int {
         switch columns {
         case ..<50: 8
         case ..<110: 12

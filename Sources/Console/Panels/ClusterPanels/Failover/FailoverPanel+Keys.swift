@@ -22,7 +22,11 @@ extension PanelContext {
         let log = monitor.clusterLog
         let nameAndState = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
         guard let since = node.since, node.state != .running else { return nameAndState }
-        guard log.isPolled else { return "\(nameAndState) \(Figures.age(Duration(recorded: log.now - since)))" }
+        guard log.isPolled else {
+            // The broker records its own timeline, so the time of the change is exact.
+            let exactAge = Figures.age(Duration(recorded: log.now - since))
+            return "\(nameAndState) \(exactAge)"
+        }
         // The state changed at some time between two polls. If they were far apart, the age is marked with ">".
         let maxUncertaintyMilliseconds = 3_000.0
         let uncertainty = node.notBefore.map { previousPollAt in since - previousPollAt } ?? .infinity
@@ -59,7 +63,7 @@ extension PanelContext {
         }
         var name = faultTarget
         let isTargetFaulty = name.map(isFaulty) == true
-        // The Failover panel has no selected node, so fall back to the first node that needs a repair.
+        // On the Failover panel the target is only a suggestion. If it is healthy, take the first node that is not.
         if panel == .failover, !isTargetFaulty { name = nodes.map(\.name).first(where: isFaulty) }
         guard let name, let node = nodes.first(where: { $0.name == name }) else {
             return [.note("restart: all nodes are up and all links work")]
@@ -140,7 +144,8 @@ extension FailoverPanel {
             incidentStatus = nil
             return isStatusShown ? [.status(nil)] : []
         }
-        let summary = state.nodeNames.fit(state.describe(newestIncident), 60)
+        let maxWidthWithFullNames = 60
+        let summary = state.nodeNames.fit(state.describe(newestIncident), maxWidthWithFullNames)
         incidentStatus = StatusMessage(outcome: .failed, text: "\(summary): press \(state.keyName(opening: .failover))")
         return incidentStatus == state.status ? [] : [.status(incidentStatus)]
     }

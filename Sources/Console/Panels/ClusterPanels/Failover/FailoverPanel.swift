@@ -125,10 +125,10 @@ package struct FailoverPanel: BackgroundPanel {
     /// The timeline to draw, `width` cells wide: the frozen one, or that of the current recording.
     package func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = recording(monitor)
-        let shownIncident = if let frozen { frozen.incident } else { incidentToShow(recording) }
-        // If no incident is passed and the timeline is not live, it shows the recording's newest incident.
+        let showsIncident = if let frozen { frozen.incident != nil } else { incidentToShow(recording) != nil }
+        // Only a frozen timeline names its incident. Any other uses the recording's newest one.
         return FailoverTimeline(
-            recording, width: width, incident: frozen?.incident, isLive: shownIncident == nil,
+            recording, width: width, incident: frozen?.incident, isLive: !showsIncident,
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
@@ -137,20 +137,19 @@ package struct FailoverPanel: BackgroundPanel {
         let recording = recording(monitor)
         let incident = frozen?.incident ?? recording.incidents.last
         let downQueueIDs = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
-        let queues =
-            recording.queues.filter { downQueueIDs.contains($0.id) }
-            + recording.queues.filter { !downQueueIDs.contains($0.id) }
-        let recordedRows = queues.map {
+        let downQueues = recording.queues.filter { downQueueIDs.contains($0.id) }
+        let otherQueues = recording.queues.filter { !downQueueIDs.contains($0.id) }
+        let recordedRows = (downQueues + otherQueues).map {
             Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id))
         }
         let listedQueues = monitor.queues.value?.items ?? []
         func type(_ id: QueueID) -> String { listedQueues.first { $0.id == id }?.failoverType ?? "" }
+        func isRecorded(_ id: QueueID) -> Bool { recordedRows.contains { $0.id == id } }
         // A queue that the user has just begun to watch is not in the recording yet.
-        let newlyWatchedRows = monitor.watched.filter { id in !recordedRows.contains { $0.id == id } }
+        let newlyWatchedRows = monitor.watched.filter { !isRecorded($0) }
             .map { Row(id: $0, type: type($0), isWatched: true) }
-        let unwatchedRows = listedQueues.filter { queue in
-            !monitor.watched.contains(queue.id) && !recordedRows.contains { $0.id == queue.id }
-        }.map { Row(id: $0.id, type: $0.failoverType, isWatched: false) }
+        let unwatchedRows = listedQueues.filter { !monitor.watched.contains($0.id) && !isRecorded($0.id) }
+            .map { Row(id: $0.id, type: $0.failoverType, isWatched: false) }
         return recordedRows + newlyWatchedRows + unwatchedRows
     }
 
@@ -186,10 +185,11 @@ package struct FailoverPanel: BackgroundPanel {
             let isOutdated = isNewIncident || isLateRepair
             if frozen?.isAutomatic == true, isOutdated { frozen = nil }
         }
-        // While a node is unavailable, the timeline keeps changing, so keep restarting the countdown to live data.
-        let hasUnavailableNode = recording.isPolled && recording.nodes.contains(where: \.isAway)
-        let keepsChanging = hasUnavailableNode && !hasExpired
-        if isNewChange || !isUserIdle || keepsChanging { countdown = (lastChangeAt, now) }
+        // A polled timeline keeps growing while a node is unavailable, so keep restarting a countdown that has not
+        // ended yet. A timeline that the broker records covers only a limited time after the incident.
+        let keepsGrowing = recording.isPolled && recording.nodes.contains(where: \.isAway)
+        let extendsCountdown = keepsGrowing && !hasExpired
+        if isNewChange || !isUserIdle || extendsCountdown { countdown = (lastChangeAt, now) }
         if timeUntilLive(at: now) == .zero {
             frozen = nil
             hasExpired = true
@@ -252,16 +252,17 @@ package struct FailoverPanel: BackgroundPanel {
         }
         guard let frozenTimeline = frozen else { return false }
         let window = timeline(monitor, width: width).window
+        let millisecondsPerCell = window.cell
         let cellsPerStep = Double(max(1, window.count / 2))
-        let shift = frozenTimeline.shift + Double(step) * window.cell * cellsPerStep
-        let newWindow = window.moved(by: shift - frozenTimeline.shift)
+        let newShift = frozenTimeline.shift + Double(step) * millisecondsPerCell * cellsPerStep
+        let newWindow = window.moved(by: newShift - frozenTimeline.shift)
         let now = frozenTimeline.recording.now
         let overlapsRecording = newWindow.start < now && newWindow.end > now - Self.maxScrollBack
         guard overlapsRecording else {
             if wasLive { frozen = nil }
             return false
         }
-        frozen?.shift = shift
+        frozen?.shift = newShift
         frozen?.isAutomatic = false
         return true
     }
@@ -328,6 +329,7 @@ package struct FailoverPanel: BackgroundPanel {
     func watchListTogglingTarget(_ monitor: MonitorState) -> [QueueID]? {
         guard let id = target(monitor) else { return nil }
         if monitor.watched.contains(id) { return monitor.watched.filter { $0 != id } }
+        // Only the queues that the user added count towards the maximum, because the others give up their places.
         guard monitor.watchedByUser.count < ClusterTimeline.watchedMax else { return nil }
         return monitor.watched + [id]
     }

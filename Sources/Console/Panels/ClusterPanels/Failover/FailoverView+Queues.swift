@@ -10,6 +10,9 @@ import WarrenTerminal
 
 /// Drawing the rows of the watched queues: a chart of each queue's confirms over time, and its outage.
 extension FailoverView {
+    /// Text in a border of the timeline's box stays this many columns away from either edge.
+    private static let borderTextInset = 2
+
     /// Draws the heading above the queues, as a divider if the timeline has a box. `hidden` is the number of queues
     /// that do not fit.
     static func drawQueueHead(
@@ -22,10 +25,13 @@ extension FailoverView {
             let line = "├" + String(repeating: "─", count: max(0, columns - 2)) + "┤"
             canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
         }
-        let start = layout.timelineBox == nil ? 0 : 2
-        let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
+        let start = layout.timelineBox == nil ? 0 : borderTextInset
+        // Each side of the heading has the inset and one space.
+        let maxTextWidth = columns - 2 * (borderTextInset + 1)
+        let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, maxTextWidth)) ", .header, column: start, row: row)
         let note = hidden > 0 ? " \(hidden) not shown " : ""
-        if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
+        let noteEnd = columns - borderTextInset
+        if textEnd + TextWidth.of(note) < noteEnd { canvas.put(note, .dim, endingAt: noteEnd, row: row) }
     }
 
     /// The heading above the queues' charts. It says whether they show confirms, or only when each queue had a leader.
@@ -37,11 +43,13 @@ extension FailoverView {
         let isPolled = !state.monitor.recordsTimeline
         if isPolled, !measuresConfirms {
             let isProbeRunning = state.monitor.probe?.hasEnded == false
-            if !isProbeRunning, state.refusal(of: .probe) == nil {
+            let canStartProbe = !isProbeRunning && state.refusal(of: .probe) == nil
+            if canStartProbe {
                 return "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
             }
             let text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
-            return state.monitor.probe == nil ? text + "; confirms are not measured here" : text
+            let wasProbeStarted = state.monitor.probe != nil
+            return wasProbeStarted ? text : text + "; confirms are not measured here"
         }
         if watchedCount == 1, rows.count == 1 { return "Confirms" }
         let countText = watchedCount == rows.count ? "\(watchedCount)" : "\(watchedCount) of \(rows.count)"
@@ -57,12 +65,12 @@ extension FailoverView {
         guard !rows.isEmpty else { return }
         let target = state.failover.target(state.monitor)
         let selectedIndex = rows.firstIndex { $0.id == target }
-        let top = RowWindow.top(
-            previous: 0, selected: selectedIndex ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
-            count: rows.count)
         let height = layout.queueHeight
+        let fittingCount = layout.queues.count / height
+        let top = RowWindow.top(
+            previous: 0, selected: selectedIndex ?? 0, visible: max(1, fittingCount), count: rows.count)
         let bottomLines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
-        let visibleRows = Array(rows.dropFirst(top).prefix(layout.queues.count / height))
+        let visibleRows = Array(rows.dropFirst(top).prefix(fittingCount))
         let labels = labels(of: visibleRows, width: layout.label.count)
         for ((row, label), line) in zip(zip(visibleRows, labels), bottomLines) {
             drawQueue(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
@@ -75,24 +83,24 @@ extension FailoverView {
         _ row: FailoverPanel.Row, _ label: (name: String, type: String), isSelected: Bool, _ timeline: FailoverTimeline,
         _ layout: FailoverLayout, _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
     ) {
-        if isSelected, !state.isSnapshot {
+        let showsSelection = isSelected && !state.isSnapshot
+        if showsSelection {
             canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: line)
         }
         let queue = timeline.queues.first { $0.id == row.id }
         let nameRole: ThemeRole =
             if queue?.wasDown == true {
                 .critical
-            } else if isSelected, !state.isSnapshot {
+            } else if showsSelection {
                 .title
             } else if row.isWatched {
                 .text
             } else {
                 .dim
             }
-        let nameEnd =
-            layout.label.lowerBound + canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
-        canvas.put(
-            label.type, .dim, column: nameEnd + 1, row: line, width: max(0, layout.label.upperBound - nameEnd - 1))
+        let nameWidth = canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
+        let typeColumn = layout.label.lowerBound + nameWidth + 1
+        canvas.put(label.type, .dim, column: typeColumn, row: line, width: max(0, layout.label.upperBound - typeColumn))
         guard let queue else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
             canvas.put(
@@ -109,9 +117,12 @@ extension FailoverView {
     /// The name and type labels that fit in `width`. The type is shortened to one letter before the name is truncated,
     /// and truncated names stay distinct.
     private static func labels(of rows: [FailoverPanel.Row], width: Int) -> [(name: String, type: String)] {
-        let names = TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2))
+        let minNameWidth = 4
+        let spaceAndLetterWidth = 2
+        let minWidthForFullType = 18
+        let names = TextWidth.cutDistinct(rows.map(\.id.name), max(minNameWidth, width - spaceAndLetterWidth))
         return zip(names, rows).map { name, row in
-            let hasRoom = width >= 18 && TextWidth.of(name) + 1 + TextWidth.of(row.type) <= width
+            let hasRoom = width >= minWidthForFullType && TextWidth.of(name) + 1 + TextWidth.of(row.type) <= width
             return (name, hasRoom ? row.type : row.type.prefix(1).uppercased())
         }
     }
@@ -130,29 +141,42 @@ extension FailoverView {
         let area = Rect(
             column: layout.cells.lowerBound, row: line - layout.queueHeight + 1, columns: layout.cells.count,
             rows: layout.queueHeight)
-        // Fills the full height of these cells with a character.
-        func mark(_ cells: some Sequence<Int>, _ sign: Character, _ role: ThemeRole) {
-            for cell in cells {
-                for row in area.row...line { canvas.put(String(sign), role, column: area.column + cell, row: row) }
-            }
-        }
         let leaderlessCells = queue.leaderless.indices.filter { queue.leaderless[$0] == true }
         if queue.isMeasured {
             drawConfirms(of: queue, window, layout, state, in: area, &canvas)
-            // An outage that is shorter than a cell is still marked, in the cell that contains its midpoint.
-            let outageMidpoint = queue.outage.gap.map { ($0.from + ($0.to ?? $0.from)) / 2 }
-            let shortOutageCell = outageMidpoint.flatMap { window.place(of: $0) }.map { $0..<$0 + 1 }
-            if let outageCells = queue.gap ?? shortOutageCell {
-                mark(outageCells, gapSign(state.glyphs), queue.outage.isOver ? .warning : .critical)
+            if let cells = outageCells(of: queue, window) {
+                fillCells(cells, gapSign(state.glyphs), queue.outage.isOver ? .warning : .critical, in: area, &canvas)
             }
         } else {
+            // A cell stays blank if it is not known whether the queue had a leader.
             for cell in queue.leaderless.indices where queue.leaderless[cell] == false {
                 canvas.put("─", .dim, column: area.column + cell, row: line)
             }
-            mark(leaderlessCells, gapSign(state.glyphs), queue.leader == nil ? .critical : .warning)
+            let role: ThemeRole = queue.leader == nil ? .critical : .warning
+            fillCells(leaderlessCells, gapSign(state.glyphs), role, in: area, &canvas)
         }
-        // Mark the time without a leader too, because the confirms of a queue without publishers show no gap.
-        if queue.wasDown { mark(leaderlessCells, "×", .critical) }
+        // Draw the time in which the queue was down over either kind of chart. The confirms alone would not show it if
+        // the queue has no publishers.
+        if queue.wasDown { fillCells(leaderlessCells, "×", .critical, in: area, &canvas) }
+    }
+
+    /// The cells to mark for a queue's outage. An outage that is shorter than a cell gets the cell that contains its
+    /// midpoint, or its beginning if it has not ended.
+    private static func outageCells(of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow) -> Range<Int>? {
+        if let cells = queue.gap { return cells }
+        guard let gap = queue.outage.gap else { return nil }
+        let end = gap.to ?? gap.from
+        guard let cell = window.place(of: (gap.from + end) / 2) else { return nil }
+        return cell..<cell + 1
+    }
+
+    /// Fills the full height of these cells of a chart with a character.
+    private static func fillCells(
+        _ cells: some Sequence<Int>, _ sign: Character, _ role: ThemeRole, in area: Rect, _ canvas: inout Canvas
+    ) {
+        for cell in cells {
+            for row in area.row..<area.endRow { canvas.put(String(sign), role, column: area.column + cell, row: row) }
+        }
     }
 
     /// Draws the confirms per second as bars, with their scale if there is room.
@@ -160,12 +184,15 @@ extension FailoverView {
         of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let rates = queue.confirms.map { count in count.map { Double($0) * 1_000 / window.cell } }
+        let cellMilliseconds = window.cell
+        let rates = queue.confirms.map { count in count.map { Double($0) * 1_000 / cellMilliseconds } }
         // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
         let top = FilledChart.roundTop(of: rates.map { rate in rate.map { $0 * 1.2 } })
         let chart = FilledChart(rates, state.showsOldFigures ? .stale : .confirm, top: top)
         chart.draw(in: area, &canvas)
-        if area.rows > 2, chart.top > 1 {
+        let hasRoomForScale = area.rows > 2
+        // The top is 1 even if nothing was confirmed, so only a higher one is worth showing.
+        if hasRoomForScale, chart.top > 1 {
             canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
         }
     }
@@ -187,6 +214,7 @@ extension FailoverView {
             let fullText = "down " + time
             return (TextWidth.of(fullText) <= width ? fullText : time, .critical)
         }
+        // While an outage lasts, its duration is shown instead of "minority".
         if queue.isInMinority, queue.outage.isOver { return ("minority", .critical) }
         guard queue.isMeasured else { return (FailoverWords.leadership(queue), queue.leadershipRole) }
         if timeline.isLive, queue.outage.isOver {
@@ -194,6 +222,7 @@ extension FailoverView {
         }
         let outage = FailoverWords.outage(queue)
         guard let outcome = takeover(of: queue.id, timeline) else { return (outage, queue.outageRole) }
+        // For example "elected 850 ms", but "elected, no gap".
         let hasDuration = queue.outage.gap != nil
         let combinedText = outcome + (hasDuration ? " " : ", ") + outage
         return (TextWidth.of(combinedText) <= width ? combinedText : outage, queue.outageRole)
@@ -205,7 +234,8 @@ extension FailoverView {
     ) {
         let confirmCounts = queue.confirms.compactMap { $0 }
         guard !confirmCounts.isEmpty else { return (Figures.notProvided, .dim) }
-        let seconds = Double(confirmCounts.count) * timeline.window.cell / 1_000
+        let milliseconds = Double(confirmCounts.count) * timeline.window.cell
+        let seconds = milliseconds / 1_000
         return (Figures.rate(confirmCounts.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
     }
 
@@ -220,7 +250,8 @@ extension FailoverView {
     static func drawLegend(
         _ timeline: FailoverTimeline, _ state: any PanelContext, row: Int, end: Int, _ canvas: inout Canvas
     ) {
-        let focusedQueue = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
+        let maxNameWidth = 18
+        let focusedQueue = timeline.focus.map { TextWidth.cutMiddle($0.name, maxNameWidth) } ?? "nothing"
         let gapMeaning = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
         let meanings: [(NodeLane.Phase, String)] = [
             (.down, "down"), (.leader, "leads \(focusedQueue)"), (.follower, "follows"), (.starting, "starting"),
@@ -229,9 +260,10 @@ extension FailoverView {
         let shownPhases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
         let phaseEntries = shownPhases.map { phase, meaning in (phase.look.sign, phase.look.role, meaning) }
         let entries = [(gapSign(state.glyphs), ThemeRole.warning, gapMeaning)] + phaseEntries
-        var pen = 2
+        let signAndSpacesWidth = 4
+        var pen = borderTextInset
         for (sign, role, meaning) in entries {
-            guard pen + 4 + TextWidth.of(meaning) <= end else { return }
+            guard pen + signAndSpacesWidth + TextWidth.of(meaning) <= end else { return }
             pen += canvas.put(" \(sign)", role, column: pen, row: row)
             pen += canvas.put(" \(meaning) ", .dim, column: pen, row: row)
         }

@@ -67,16 +67,17 @@ extension FailoverView {
         let otherQueues = timeline.queues.filter { !isDown($0) }
         let haveRecovered = !downQueues.isEmpty && downQueues.allSatisfy { $0.leader != nil }
         let delayedQueues = otherQueues.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
+        let gaplessQueues = otherQueues.filter { $0.outage == .none }
         let isMeasured = !otherQueues.contains { $0.outage == .notMeasured }
-        let noOutage = isMeasured ? "none" : "not measured"
+        let emptyTextAfterIncident = isMeasured ? "none" : "not measured"
         // Without an incident there is no outage to report on.
-        let emptyText = timeline.incident == nil ? Figures.notProvided : noOutage
-        let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
+        let emptyText = timeline.incident == nil ? Figures.notProvided : emptyTextAfterIncident
+        let mayBeDownUnseen = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
         let downLabel = haveRecovered ? "was down" : "down"
         return [
-            figure(downLabel, downQueues, .critical, else: isUnknown ? "unknown" : "none"),
+            figure(downLabel, downQueues, .critical, else: mayBeDownUnseen ? "unknown" : "none"),
             figure("waited", delayedQueues, .warning, else: emptyText),
-            figure("no gap", otherQueues.filter { $0.outage == .none }, .good, else: emptyText),
+            figure("no gap", gaplessQueues, .good, else: emptyText),
         ]
     }
 
@@ -97,17 +98,21 @@ extension FailoverView {
         _ rows: [FailoverPanel.Row], _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
         let recording = state.monitor.clusterLog
-        let visibleRows = rows.prefix(max(0, TitledBox.inside(area).rows - 1))
+        let rowsBelowHeader = max(0, TitledBox.inside(area).rows - 1)
+        let visibleRows = rows.prefix(rowsBelowHeader)
         let note = visibleRows.count < rows.count ? "\(visibleRows.count) of \(rows.count) queues" : nil
         canvas.draw(TitledBox("Replicas", note: note), in: area) { canvas in
             let cellWidth = 11
-            let firstNodeColumn = canvas.size.columns - cellWidth * recording.nodes.count + 1
+            let gap = 1
+            let textWidth = cellWidth - gap
+            // The nodes are aligned at the right edge, where the last one needs no gap after it.
+            let firstNodeColumn = canvas.size.columns - cellWidth * recording.nodes.count + gap
             canvas.put("QUEUE", .header, column: 0, row: 0)
             for (index, node) in recording.nodes.enumerated() {
-                let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, cellWidth - 1), cellWidth - 1)
+                let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, textWidth), textWidth)
                 canvas.put(name, .header, column: firstNodeColumn + index * cellWidth, row: 0)
             }
-            let names = TextWidth.cutDistinct(visibleRows.map(\.id.name), firstNodeColumn - 1)
+            let names = TextWidth.cutDistinct(visibleRows.map(\.id.name), firstNodeColumn - gap)
             for (line, row) in zip(1..., visibleRows) {
                 canvas.put(names[line - 1], .text, column: 0, row: line)
                 let placement = placement(of: row.id, state.monitor)

@@ -12,13 +12,15 @@ import WarrenTerminal
 /// queues one more failure would stop.
 enum FailoverView {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        // An error replaces the whole panel only if the broker answered and refused the request.
         if let error = FailoverPanel.refusal(state), error.isRefusal {
             return canvas.draw(TitledBox("Failover"), in: Rect(canvas.size)) {
                 putWrapped(error.message, .critical, &$0)
             }
         }
         let body = body(state, canvas.size)
-        if body.row > 0 { canvas.draw(in: Rect(canvas.size).top(body.row)) { ClusterStrip.draw(state, &$0) } }
+        let stripHeight = body.row
+        if stripHeight > 0 { canvas.draw(in: Rect(canvas.size).top(stripHeight)) { ClusterStrip.draw(state, &$0) } }
         canvas.draw(in: body) { drawBody(state, &$0) }
     }
 
@@ -39,8 +41,9 @@ enum FailoverView {
         if let area = layout.timelineBox {
             let note = returnToLiveNote(timeline, state)
             TitledBox("", note: note, isFocused: state.failover.part == .queues).drawBorder(in: area, &canvas)
-            // The legend shares the lower border with the note.
-            let legendEnd = area.endColumn - 4 - TextWidth.of(note ?? "")
+            // The legend shares the lower border with the note, which has a space on each side, a dash and the corner.
+            let noteFrameWidth = 4
+            let legendEnd = area.endColumn - noteFrameWidth - TextWidth.of(note ?? "")
             drawLegend(timeline, state, row: area.endRow - 1, end: legendEnd, &canvas)
         }
         drawHeader(timeline, layout, state, &canvas)
@@ -49,7 +52,8 @@ enum FailoverView {
             drawLane(lane, timeline, layout, state, row: row, &canvas)
         }
         if let row = layout.queueHead {
-            let hiddenCount = visibleRows.count - layout.queues.count / layout.queueHeight
+            let fittingCount = layout.queues.count / layout.queueHeight
+            let hiddenCount = visibleRows.count - fittingCount
             drawQueueHead(rows, hidden: hiddenCount, timeline, layout, state, row: row, &canvas)
         }
         drawQueues(visibleRows, timeline, layout, state, &canvas)
@@ -77,7 +81,8 @@ enum FailoverView {
         }
     }
 
-    /// The note that says how to return to live data; nil while live data is shown.
+    /// The note that says how to return to live data; nil while live data is shown. It is also nil in a snapshot, which
+    /// has no key hints, and while the whole console shows an earlier moment.
     private static func returnToLiveNote(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
         guard !state.isSnapshot, !state.showsPast else { return nil }
         if timeline.isLive, state.failover.frozen == nil { return nil }
@@ -112,7 +117,12 @@ enum FailoverView {
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
         let isBoxed = layout.timelineBox != nil
-        let width = canvas.size.columns - (isBoxed ? 5 : 2)
+        // In a box, the text starts after a corner and a dash, and ends before the other corner.
+        let startColumn = isBoxed ? 2 : 0
+        let endColumn = canvas.size.columns - (isBoxed ? 1 : 0)
+        // Each piece has a space on either side.
+        let padding = 2
+        let width = endColumn - startColumn - padding
         var pieces = [headline(timeline, state, width: width)]
         if timeline.incident != nil, layout.summary == nil {
             pieces += counts(timeline, state).map { ("\($0.label) \($0.value)", $0.role) }
@@ -121,7 +131,7 @@ enum FailoverView {
         // "confirmed", then "duplicated", and then shorten the headline. The number of lost messages always stays.
         func excess() -> Int {
             let textWidth = pieces.reduce(0) { $0 + TextWidth.of($1.text) }
-            let gapWidth = 2 * (pieces.count - 1)
+            let gapWidth = padding * (pieces.count - 1)
             return textWidth + gapWidth - width
         }
         let hasCounts = pieces.count > 1
@@ -130,7 +140,7 @@ enum FailoverView {
         if hasCounts, excess() > 0 { pieces.removeLast() }
         if excess() > 0 { pieces[0].text = state.nodeNames.shortened(pieces[0].text) }
         pieces[0].text = TextWidth.cutEnd(pieces[0].text, max(1, TextWidth.of(pieces[0].text) - excess()))
-        var pen = isBoxed ? 2 : 0
+        var pen = startColumn
         for (text, role) in pieces { pen += canvas.put(" \(text) ", role, column: pen, row: layout.header) }
     }
 
@@ -164,15 +174,17 @@ enum FailoverView {
         let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
         let injectorNote = state.injector(of: incident.cause).map { " " + $0 } ?? ""
-        // Leave 56 columns for the rest of the sentence.
-        let nameWidth = max(8, width - 56)
+        let minNameWidth = 8
+        let restOfSentenceWidth = 56
+        let nameWidth = max(minNameWidth, width - restOfSentenceWidth)
         let name = TextWidth.cutMiddle(state.nodeNames.fit(node, nameWidth), nameWidth)
         let recoveryEvent = state.failover.recording(state.monitor).events.first {
             $0.at > incident.at && $0.node == node && [.nodeServing, .healed].contains($0.kind)
         }
         // If polling detected the node's return, the time is only an upper bound, so say "within" instead of "after".
-        let recoveryNote = recoveryEvent.map {
-            ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
+        let recoveryNote = recoveryEvent.map { event -> String in
+            let isTimeExact = event.notBefore == nil
+            return ", back \(isTimeExact ? "after" : "within") \(FailoverWords.span(event.at - incident.earliest))"
         }
         return "\(name) \(incident.verb(nodeState)) \(clock)\(injectorNote)\(recoveryNote ?? "")"
     }
@@ -191,15 +203,16 @@ enum FailoverView {
             let ends = (period.begin.link ?? []).sorted().joined(separator: " – ")
             return ("The link " + ends, "cut", period.from)
         }
+        let nodeAndLinkFailures = nodeFailures + linkFailures
         // Queues are mentioned only if no node or link has failed.
-        let failures = nodeFailures + linkFailures
-        let firstFailure: Failure? =
-            failures.first
-            ?? leaderlessQueues.first.map { queue -> Failure in
-                (queue.id.name, "down", log.periods(of: queue).last?.from)
-            }
+        let failureCount = nodeAndLinkFailures.isEmpty ? leaderlessQueues.count : nodeAndLinkFailures.count
+        func queueFailure() -> Failure? {
+            guard let queue = leaderlessQueues.first else { return nil }
+            return (queue.id.name, "down", log.periods(of: queue).last?.from)
+        }
+        let firstFailure: Failure? = nodeAndLinkFailures.first ?? queueFailure()
         guard let (name, word, since) = firstFailure else { return nil }
-        let otherCount = (failures.isEmpty ? leaderlessQueues.count : failures.count) - 1
+        let otherCount = failureCount - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
         return "\(name) has been \(word) since before \(time)" + (otherCount > 0 ? ", and \(otherCount) more." : ".")
     }

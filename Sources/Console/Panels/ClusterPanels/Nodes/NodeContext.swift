@@ -106,7 +106,8 @@ package struct NodeContext: Hashable, Sendable {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }
         // Only Warren's own cluster reports every link. Elsewhere, "ok" requires that all links were seen to work.
-        guard injectsFaults else { return nodesWithUnconfirmedLinks.contains(node.name) ? nil : "ok" }
+        let isOwnCluster = injectsFaults
+        guard isOwnCluster else { return nodesWithUnconfirmedLinks.contains(node.name) ? nil : "ok" }
         return node.running == false ? "down" : "ok"
     }
 }

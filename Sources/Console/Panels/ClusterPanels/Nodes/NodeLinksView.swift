@@ -11,15 +11,22 @@ enum NodeLinksView {
     /// The matrix is not shown for more nodes than this, because their columns would not fit. The LINKS column of the
     /// node list still shows faulty links.
     private static let maxNodes = 9
+    private static let minCellWidth = 8
+    private static let maxCellWidth = 14
+    /// The box has a border and a blank column on each side.
+    private static let borderColumns = 4
+    private static let borderRows = 2
 
     /// The box of the matrix; nil if there is nothing to show, or the panel is too narrow.
     static func aside(_ state: any PanelContext) -> Preview.Aside? {
         guard state.monitor.injectsFaults, let faults = state.monitor.faults.value else { return nil }
         let count = faults.nodes.count
-        // One column for each node and one for the row labels. The borders and their padding take 4 columns.
-        let cellWidth = min(14, (state.panelSize.columns - 4) / (count + 1))
-        guard count > 1, count <= maxNodes, cellWidth >= 8 else { return nil }
-        return Preview.Aside(size: Size(columns: 4 + (count + 1) * cellWidth, rows: count + 3)) { area, canvas in
+        // Across and down, there is one cell for each node and one for the labels.
+        let cellsPerSide = count + 1
+        let cellWidth = min(maxCellWidth, (state.panelSize.columns - borderColumns) / cellsPerSide)
+        guard count > 1, count <= maxNodes, cellWidth >= minCellWidth else { return nil }
+        let size = Size(columns: borderColumns + cellsPerSide * cellWidth, rows: borderRows + cellsPerSide)
+        return Preview.Aside(size: size) { area, canvas in
             canvas.draw(TitledBox("Links"), in: area) { draw(faults, width: cellWidth, state, &$0) }
         }
     }
@@ -29,18 +36,21 @@ enum NodeLinksView {
         let names = faults.nodes.map(\.name)
         let shortNames = state.nodeNames
         let downNodes = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
-        for (line, name) in zip(1..., names) {
-            let title = TextWidth.cutMiddle(shortNames.fit(name, width - 1), width - 1)
-            canvas.put(title, .dim, column: line * width, row: 0)
-            canvas.put(title, .text, column: 0, row: line)
-            for (columnNumber, other) in zip(1..., names) {
+        // Leave a blank between neighbouring cells.
+        let textWidth = width - 1
+        for (number, name) in zip(1..., names) {
+            // The title labels both the node's column and its row.
+            let title = TextWidth.cutMiddle(shortNames.fit(name, textWidth), textWidth)
+            canvas.put(title, .dim, column: number * width, row: 0)
+            canvas.put(title, .text, column: 0, row: number)
+            for (otherNumber, other) in zip(1..., names) {
                 let link = faults.links.first { Set($0.between) == [name, other] }
                 let (text, role) = cell(
                     link, isSelf: name == other, isEitherNodeDown: downNodes.contains(name) || downNodes.contains(other)
                 )
                 canvas.put(
-                    TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : role,
-                    column: columnNumber * width, row: line)
+                    TextWidth.cutEnd(text, textWidth), state.showsOldFigures ? .stale : role,
+                    column: otherNumber * width, row: number)
             }
         }
     }

@@ -179,12 +179,12 @@ package enum NodeWords {
         case .down: return "down: its classic queues are unavailable until it is back."
         case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
         case .silent: return "silent: it \(context.evidence(of: node.name) ?? "does not answer")."
-        case .cutOff where context.partition == nil || !node.partitions.isEmpty:
-            return "cut off: it \(context.evidence(of: node.name) ?? "cannot reach the others")."
         case .cutOff:
-            // The console has detected a partition that the node does not report itself.
-            let partitionNote = context.partition.map { " (partition: \($0))" } ?? ""
-            return "cut off\(partitionNote): its clients wait and get no confirms."
+            if let partition = context.partition, node.partitions.isEmpty {
+                // The console has detected a partition that the node does not report itself.
+                return "cut off (partition: \(partition)): its clients wait and get no confirms."
+            }
+            return "cut off: it \(context.evidence(of: node.name) ?? "cannot reach the others")."
         default: return nil
         }
     }

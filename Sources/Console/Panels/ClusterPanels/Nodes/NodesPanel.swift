@@ -34,8 +34,8 @@ package struct NodesPanel: ListPanel {
         return detail
     }
 
-    /// Requests the node's memory breakdown, which only RabbitMQ reports. An unavailable node is skipped, because the
-    /// request would hang.
+    /// Requests the node's memory breakdown, which only RabbitMQ reports and a recording cannot supply. An unavailable
+    /// node is skipped, because the request would hang.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let monitor = state.monitor
         guard monitor.capabilities?.product == .rabbitMQ, !monitor.isRecorded,
@@ -66,6 +66,7 @@ package struct NodesPanel: ListPanel {
         let names = state.nodeNames
         // Each node needs a colour of its own, so there are at most as many lines as colours.
         let series = zip(state.list.rows, ThemeRole.series).map { row, colour in
+            // No name fits a width of 0, so each is shortened.
             let shortName = names.fit(row.ref.name, 0)
             return memory(of: row.ref.name, titled: shortName, colour, state.monitor)
         }

@@ -41,14 +41,16 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Makes the changes that prevent the loss that a finding describes.
+    /// The mutation that prevents the loss which a finding describes.
     static func fix(_ finding: Finding) -> Mutation {
         var mutation = fix(finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: finding.changes)
+        // The finding no longer exists after the fix, so its detail is to be closed.
         mutation.removes = AuditResults.Item(content: .finding(finding)).ref
         return mutation
     }
 
-    /// Makes the changes that an audit or upgrade rule asks for, in their order. `title` names `target` in the dialog.
+    /// The mutation that makes the changes which an audit or upgrade rule asks for, in their order. `title` names
+    /// `target` in the dialog.
     ///
     /// The changes were computed from an earlier reading of the broker. So that they cannot overwrite a newer policy,
     /// they are checked against the broker before the confirmation, and again before they are sent.

@@ -32,8 +32,12 @@ package struct AuditPanel: ListPanel {
         guard let item = state.auditItem(ref) else { return nil }
         var detail = ObjectDetail()
         detail.needsWholeWidth = true
+        let marginColumns = 6
+        let minWrapWidth = 10
+        let maxParagraphLines = 20
         func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
-            let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
+            let width = max(minWrapWidth, state.panelSize.columns - marginColumns)
+            let lines = TextWidth.wrap(text, width, limit: maxParagraphLines)
             let link = opens.map { ObjectDetail.Link(opens: $0) }
             detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
         }
@@ -87,7 +91,9 @@ package struct AuditPanel: ListPanel {
         let box = state.listLayout.box
         canvas.putInCorner([results.headline, results.grade], results.report.grade?.role ?? .warning, of: box)
         guard let path = state.auditItem(state.list.selection)?.finding?.path else { return }
-        let drawing = TextWidth.cutMiddle(path.drawing, box.columns - 6)
+        // At each end of the border, the corner, a dash and a space take three columns.
+        let borderColumns = 6
+        let drawing = TextWidth.cutMiddle(path.drawing, box.columns - borderColumns)
         canvas.putInBorder([(drawing, .title)], column: 2, row: box.endRow - 1, of: box)
     }
 }

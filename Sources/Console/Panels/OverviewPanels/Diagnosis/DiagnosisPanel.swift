@@ -41,12 +41,13 @@ package struct DiagnosisPanel: ListPanel {
 
     /// Refuses an action that needs a selection if there is none, and a remedy that does not fix the selected problem.
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
-        guard action.needsSelection || remedies.contains(action) else { return nil }
+        let isRemedy = remedies.contains(action)
+        guard action.needsSelection || isRemedy else { return nil }
         guard state.list.target != nil else { return noTarget }
-        guard remedies.contains(action) else { return nil }
+        guard isRemedy else { return nil }
         let refusal = "that action does not fix this problem"
-        let fixesProblem = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
-        guard fixesProblem else { return refusal }
+        let offeredFixes = state.selectedProblem?.remedies.compactMap { $0.action } ?? []
+        guard offeredFixes.contains(where: { $0.action == action }) else { return refusal }
         let hasNothingToClose = action == .closeConnection && state.clientsAtFault.isEmpty
         return hasNothingToClose ? refusal : nil
     }

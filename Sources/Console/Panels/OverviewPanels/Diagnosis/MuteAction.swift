@@ -23,6 +23,7 @@ extension Action {
         run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })
 
     /// Unmutes a muted problem and its effects. For any other problem, opens a menu that asks how long to mute it.
+    /// A mute covers the problem and its effects on the same object, but not its effects on other objects.
     private static func toggleMute(of line: Verdict.Line, _ state: any PanelContext) -> [PanelEffect] {
         let problemName = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
         let isMuted = state.muting.mutedUntil(line.problem) != nil
@@ -32,8 +33,9 @@ extension Action {
                 .note("\(problemName) is no longer muted"),
             ]
         }
+        let choices = muteTimes.map { (mark: " ", text: $0.text) }
         let menu = ChoiceMenu(
-            title: "Mute \(problemName)", verb: "mute", key: "i", choices: muteTimes.map { (" ", $0.text) }, cursor: 0
+            title: "Mute \(problemName)", verb: "mute", key: "i", choices: choices, cursor: 0
         ) { index, state in
             let time = muteTimes[index]
             let now = state.wallTime

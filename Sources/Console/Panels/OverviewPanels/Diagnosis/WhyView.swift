@@ -11,6 +11,12 @@ import WarrenTerminal
 struct WhyView {
     private static let chartRows = 5...14
     private static let maxListedEffects = 100
+    /// A box has an upper and a lower border.
+    private static let borderRows = 2
+    /// The columns that the text cannot use: a border and a blank column on each side, and the indent of a row.
+    private static let marginColumns = 6
+    private static let minWrapWidth = 10
+    private static let maxParagraphLines = 20
 
     private(set) var detail = ObjectDetail()
     private let state: any PanelContext
@@ -77,7 +83,7 @@ struct WhyView {
 
     /// Adds a paragraph, wrapped to the panel's width. If `opens` is given, the first line links to that object.
     private mutating func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
-        let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
+        let lines = wrap(text, indent: 0)
         let link = opens.map { ObjectDetail.Link(opens: $0) }
         detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
     }
@@ -86,29 +92,36 @@ struct WhyView {
     private mutating func add(_ text: String, key action: Action?) {
         var key = "·"
         if let action, !state.isSnapshot, state.refusal(of: action) == nil { key = state.keyName(of: action) }
-        let indent = max(2, TextWidth.of(key)) + 1
-        let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6 - indent), limit: 20)
+        let minKeyWidth = 2
+        let indent = max(minKeyWidth, TextWidth.of(key)) + 1
+        let lines = wrap(text, indent: indent)
         detail.lines += lines.enumerated().map { index, line in
             .row(TextWidth.padRight(index == 0 ? key : "", indent) + line, .text, nil)
         }
     }
 
+    /// Breaks a paragraph into lines that fit in the box after `indent` columns.
+    private func wrap(_ text: String, indent: Int) -> [String] {
+        let width = state.panelSize.columns - Self.marginColumns - indent
+        return TextWidth.wrap(text, max(Self.minWrapWidth, width), limit: Self.maxParagraphLines)
+    }
+
     /// The height of the chart, in rows. It is 0 if the text, which takes priority, leaves too little room.
     private var chartHeight: Int {
-        let room = state.panelSize.rows - detail.lines.count - 2
+        let room = state.panelSize.rows - detail.lines.count - Self.borderRows
         guard chart != nil, room >= Self.chartRows.lowerBound else { return 0 }
         return min(room, Self.chartRows.upperBound)
     }
 
     /// How many lines of the text are on the screen.
-    var textRows: Int { max(1, min(state.panelSize.rows - 2, detail.lines.count)) }
+    var textRows: Int { max(1, min(state.panelSize.rows - Self.borderRows, detail.lines.count)) }
 
     /// Draws the scrollable text in a box, and the chart below it if there is room.
     func draw(_ canvas: inout Canvas) {
         var box = box
-        let area = Rect(canvas.size).top(chartHeight == 0 ? canvas.size.rows : textRows + 2)
-        let top = state.list.detail.top(height: textRows, count: detail.lines.count)
-        let linesBelow = detail.lines.count - top - textRows
+        let area = Rect(canvas.size).top(chartHeight == 0 ? canvas.size.rows : textRows + Self.borderRows)
+        let firstLine = state.list.detail.top(height: textRows, count: detail.lines.count)
+        let linesBelow = detail.lines.count - firstLine - textRows
         if linesBelow > 0 {
             box.note = "\(linesBelow) more"
             box.noteRole = .key
@@ -116,7 +129,8 @@ struct WhyView {
         box.drawBorder(in: area, &canvas)
         let selectedLine = state.isSnapshot ? nil : state.list.detail.line
         ObjectDetailView.draw(
-            detail, [top..<detail.lines.count], selected: selectedLine, state, in: TitledBox.inside(area), &canvas)
+            detail, [firstLine..<detail.lines.count], selected: selectedLine, state, in: TitledBox.inside(area), &canvas
+        )
         drawChart(below: area, &canvas)
     }
 
@@ -129,10 +143,13 @@ struct WhyView {
         // `TimeAxis` asks for labels as if the chart were one minute long. Scale each age to the chart's real length.
         let axis = TimeAxis(span: .minute, marks: []) { age in
             let shareOfSpan = age / ChartSpan.minute.length
-            return state.clock.time(state.monitor.wallClock + chart.end - (chart.end - chart.start) * shareOfSpan)
+            let realAge = (chart.end - chart.start) * shareOfSpan
+            return state.clock.time(state.monitor.wallClock + chart.end - realAge)
         }
         let plot = Plot([line], chart.figure.unit)
-        let chartArea = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)
+        // A flat line needs only one row inside the box.
+        let height = plot.isConstant ? 1 + Self.borderRows : chartHeight
+        let chartArea = Rect(column: 0, row: area.rows, columns: area.columns, rows: height)
         canvas.draw(TitledBox("History"), in: chartArea) { plot.draw(in: Rect($0.size), axis: axis, &$0) }
     }
 }

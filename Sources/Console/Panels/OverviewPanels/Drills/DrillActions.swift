@@ -74,6 +74,7 @@ extension Mutation {
                 }
                 return .accepted
             },
+            // A drill on a throw-away cluster does not touch the console's broker, so a read-only console allows it.
             onlyReads: !isHere, usesAMQP: isHere, job: .drill,
             didEnd: { state, result in
                 effectsAfterRunning(drills, title: title, result, state)
@@ -92,10 +93,11 @@ extension Mutation {
         guard !state.drills.isStopping else { return [clearRunning, .note("\(title): stopped")] }
         let verdicts = state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict)
         let worstVerdict = verdicts.max() ?? .unfinished
+        let isFailedOrUnfinished = worstVerdict >= .unfinished
         let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(worstVerdict.rawValue)"
         return [
             clearRunning,
-            .status(StatusMessage(outcome: worstVerdict >= .unfinished ? .failed : .accepted, text: text)),
+            .status(StatusMessage(outcome: isFailedOrUnfinished ? .failed : .accepted, text: text)),
         ]
     }
 }

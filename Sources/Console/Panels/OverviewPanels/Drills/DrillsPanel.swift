@@ -46,9 +46,12 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
     /// Shows the drill's claim, followed by its last report or, if it has not run yet, by the keys that run it.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let entry = state.drills[ref] else { return nil }
-        let width = min(state.panelSize.columns - 6, 130)
+        let borderAndMargins = 6
+        let maxLineWidth = 130
+        let minParagraphWidth = 10
+        let width = min(state.panelSize.columns - borderAndMargins, maxLineWidth)
         func paragraph(_ text: String, _ role: ThemeRole) -> [ObjectDetail.Line] {
-            TextWidth.wrap(text, max(10, width)).map { .row($0, role, nil) }
+            TextWidth.wrap(text, max(minParagraphWidth, width)).map { .row($0, role, nil) }
         }
         var detail = ObjectDetail(lines: paragraph(entry.drill.claim, .text))
         detail.needsWholeWidth = true

@@ -51,7 +51,9 @@ extension MonitorState {
         guard let (listSampledAt, totalsSampledAt) = both(sample.sampledAt, overview.sampledAt) else {
             return sample.value
         }
-        let maxAge = max(sample.interval, .seconds(5)) * 2
+        let twoPolls = sample.interval * 2
+        let shortestMaxAge = Duration.seconds(10)
+        let maxAge = max(twoPolls, shortestMaxAge)
         return totalsSampledAt - listSampledAt <= maxAge ? sample.value : nil
     }
 

@@ -67,6 +67,7 @@ struct Dashboard: Sendable {
     /// Fills ``queues``: the most urgent first, then the busiest, then the fullest.
     private mutating func addQueues(_ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
+            // Leave out the points for which no rates were requested, or they would count as no traffic.
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
             return [row.urgency, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
         }
@@ -76,6 +77,7 @@ struct Dashboard: Sendable {
     private mutating func addUnacked(_ rows: [QueueRow]) {
         let consumedQueues = rows.filter {
             let holdsDeliveries = ($0.queue.messagesUnacknowledged ?? 0) > 0
+            // The limit is nil if it is unknown or there are no consumers, and 0 if none can hold a delivery.
             let mayHoldDeliveries = $0.unackedLimit != nil && $0.unackedLimit != .messages(0)
             return holdsDeliveries || mayHoldDeliveries
         }
@@ -86,6 +88,7 @@ struct Dashboard: Sendable {
             let holdsAny = (row.queue.messagesUnacknowledged ?? 0) > 0
             let stalledRank = row.isStalled ? 1 : 0
             let holdingRank = holdsAny ? 1 : 0
+            // Halving the magnitude in base 2 gives a rank that rises only when the count quadruples.
             let magnitudeInBase4 = Self.magnitude(meanUnacked) / 2
             return [stalledRank, holdingRank, quartersOfPrefetch, magnitudeInBase4]
         }
@@ -144,8 +147,9 @@ struct Dashboard: Sendable {
         }
         let routesInUse = allRoutes.filter { traffic($0) > 0 || $0.branches?.isEmpty == false }
 
-        routes = Self.ordered(routesInUse, name: \.exchange.id) {
-            [problems[.exchange($0.exchange.id)].count, Self.magnitude(traffic($0))]
+        routes = Self.ordered(routesInUse, name: \.exchange.id) { route in
+            let problemCount = problems[.exchange(route.exchange.id)].count
+            return [problemCount, Self.magnitude(traffic(route))]
         }
     }
 

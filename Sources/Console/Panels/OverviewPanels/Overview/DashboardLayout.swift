@@ -15,6 +15,12 @@ package struct DashboardLayout {
     private static let minExchangesWidth = 28
     /// The minimum width, in columns, of the Unacked box, which must fit queue names and meters.
     private static let minUnackedWidth = 32
+    /// The shares of the panel's width that the boxes usually take, in per cent.
+    private static let unackedPercent = 35
+    private static let confirmsPercent = 30
+    private static let queuesPercent = 64
+    /// A stacked box needs room for this many rows inside its border, unless it has fewer to show.
+    private static let minStackedContentRows = 3
 
     private(set) var areas: [DashboardBox: Rect] = [:]
     /// The charts of the selected queue and of the selected exchange, if there is room.
@@ -69,8 +75,9 @@ package struct DashboardLayout {
 
     /// Places the Messages, Confirms and Unacked boxes side by side.
     private mutating func placeTopBand(width: Int, height: Int) {
-        let unackedWidth = max(Self.minUnackedWidth, width * 35 / 100)
-        let confirmsWidth = min((width - unackedWidth) / 2, width * 3 / 10)
+        let unackedWidth = max(Self.minUnackedWidth, width * Self.unackedPercent / 100)
+        // The Confirms box is never wider than the Messages box, with which it shares the rest.
+        let confirmsWidth = min((width - unackedWidth) / 2, width * Self.confirmsPercent / 100)
         let messagesWidth = width - confirmsWidth - unackedWidth
         areas[.messages] = Rect(column: 0, row: 0, columns: messagesWidth, rows: height)
         areas[.confirms] = Rect(column: messagesWidth, row: 0, columns: confirmsWidth, rows: height)
@@ -83,13 +90,13 @@ package struct DashboardLayout {
         let queuesHeight = Self.borderRows + wantedRows(.queues)
         let exchangesHeight = Self.borderRows + wantedRows(.exchanges)
         // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
-        let split = min(width - Self.minExchangesWidth, max(width * 64 / 100, queuesWidth))
-        var leftArea = Rect(column: 0, row: band.row, columns: split, rows: band.rows)
+        let leftWidth = min(width - Self.minExchangesWidth, max(width * Self.queuesPercent / 100, queuesWidth))
+        var leftArea = Rect(column: 0, row: band.row, columns: leftWidth, rows: band.rows)
         // An empty list wants only one row. It has nothing to chart, so its box takes the whole height of the band.
         func hasItems(_ box: DashboardBox) -> Bool { wantedRows(box) > 1 }
         areas[.queues] = Self.cutTop(hasItems(.queues) ? queuesHeight : band.rows, from: &leftArea)
         queueCharts = leftArea.rows > 0 ? leftArea : nil
-        var rightArea = Rect(column: split, row: band.row, columns: width - split, rows: band.rows)
+        var rightArea = Rect(column: leftWidth, row: band.row, columns: width - leftWidth, rows: band.rows)
         areas[.exchanges] = Self.cutTop(hasItems(.exchanges) ? exchangesHeight : band.rows, from: &rightArea)
         if rightArea.rows > 0, hasItems(.clients) {
             areas[.clients] = Self.cutTop(Self.borderRows + wantedRows(.clients), from: &rightArea)
@@ -108,13 +115,14 @@ package struct DashboardLayout {
     /// Lays out a small panel as one column of boxes. The box with the focus gets its rows first, and the others follow
     /// in the order of the Tab key for as long as they fit.
     private mutating func stack(_ size: Size, focus: DashboardBox, wantedRows: (DashboardBox) -> Int) {
+        // The Clients box is an extra that only a large screen shows.
         let stackableBoxes = DashboardBox.allCases.filter { $0 != .clients }
         var rows: [DashboardBox: Int] = [:]
         // Reserve one row for the totals line. It is given back below if the Messages box fits.
         var spareRows = size.rows - 1
         // First give each box that fits its minimum height.
         for box in [focus] + stackableBoxes where rows[box] == nil {
-            let minHeight = Self.borderRows + min(wantedRows(box), 3)
+            let minHeight = Self.borderRows + min(wantedRows(box), Self.minStackedContentRows)
             guard minHeight <= spareRows || box == focus else { continue }
             let height = min(minHeight, max(0, spareRows))
             rows[box] = height

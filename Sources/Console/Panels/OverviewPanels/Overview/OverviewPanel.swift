@@ -51,8 +51,8 @@ package struct OverviewPanel: BackgroundPanel {
     private mutating func placeholderRows(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
         guard let (id, declaredAt) = declaredQueue else { return [] }
         let isListed = rows.contains { $0.id == id }
-        let lastListedAt = state.monitor.queues.sampledAt ?? declaredAt
-        guard !isListed, lastListedAt - declaredAt < Self.maxListingTime else {
+        let queuesReadAt = state.monitor.queues.sampledAt ?? declaredAt
+        guard !isListed, queuesReadAt - declaredAt < Self.maxListingTime else {
             declaredQueue = nil
             return []
         }
@@ -94,7 +94,8 @@ package struct OverviewPanel: BackgroundPanel {
         return [.await(nil, in: .queues)] + effects
     }
 
-    /// Records the traffic, and rebuilds the rows if the overview is open and the lists have changed.
+    /// Records the traffic, unless the screen shows the past of a live broker. Rebuilds the rows if the overview is
+    /// open and the lists have changed.
     package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
         if !state.showsPast {
             traffic.record(state.monitor)
@@ -171,6 +172,7 @@ package struct OverviewPanel: BackgroundPanel {
         guard let kinds = rowActions.first(where: { $0.action == action })?.kinds else { return nil }
         guard let ref = target(state), kinds.contains(ref.panel) else {
             if action == .closeConnection { return "no client is selected, and no client is causing a problem" }
+            // If an action accepts several kinds, the refusal names only the first.
             let mainKind = kinds[0]
             let box = mainKind == .nodes ? "Nodes" : "Queues"
             return "no \(mainKind.noun ?? "row") is selected; \(state.keyName(of: .nextBox)) moves to the \(box) box"
@@ -198,8 +200,9 @@ package struct OverviewPanel: BackgroundPanel {
         // Remember the row, so that it stays selected during the action even if the rows are reordered.
         if action.needsSelection { select(ref, in: box) }
         guard action == .open else { return nil }
+        let isAuditSummaryLine = ref == AttentionBox.audit
+        if isAuditSummaryLine { return [.enter(.audit, at: nil)] }
         // A problem opens its "Why?" view. Any other row opens the panel that shows its subject in full.
-        if ref == AttentionBox.audit { return [.enter(.audit, at: nil)] }
         if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
         let isListedInPanel = ref?.panel == box.panel && box != .attention
         return [.enter(box.panel, at: isListedInPanel ? ref : nil)]
@@ -211,8 +214,9 @@ package struct OverviewPanel: BackgroundPanel {
         let currentBox = focus(state)
         let hasClients = layout(state, focus: currentBox).areas[.clients] != nil
         let boxes = DashboardBox.allCases.filter { $0 != .clients || hasClients }
-        let index = (boxes.firstIndex(of: currentBox) ?? 0) + step + boxes.count
-        return [change { $0.select(nil, in: boxes[index % boxes.count]) }]
+        let currentIndex = boxes.firstIndex(of: currentBox) ?? 0
+        let wrappedIndex = (currentIndex + step + boxes.count) % boxes.count
+        return [change { $0.select(nil, in: boxes[wrappedIndex]) }]
     }
 
     /// A click focuses a box and selects a row. A click on the selected row opens it.
@@ -287,15 +291,14 @@ package struct OverviewPanel: BackgroundPanel {
     private static func highlightSelection(_ line: Rect, _ canvas: inout Canvas) {
         canvas.put(">", .key, column: line.column, row: line.row)
         let selectionStyle = canvas.style(.selection)
+        let reverseVideo = selectionStyle.attributes.intersection(.reverse)
         canvas.draw { frame in
             for column in line.column..<line.endColumn {
                 // Sparklines are drawn in braille characters. They do not get reverse video, which would make their
                 // empty dots look filled.
                 let isChart = ("\u{2801}"..."\u{28FF}").contains(frame[column, line.row].text)
-                frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
-                    $0 = $0.on(selectionStyle.background).adding(
-                        isChart ? [] : selectionStyle.attributes.intersection(.reverse))
-                }
+                let cell = Rect(column: column, row: line.row, columns: 1, rows: 1)
+                frame.restyle(cell) { $0 = $0.on(selectionStyle.background).adding(isChart ? [] : reverseVideo) }
             }
         }
     }

@@ -57,7 +57,9 @@ struct QueueRanking: Sendable {
         // Ignore an answer to a request that was sent before the user switched to another vhost.
         guard vhost == self.vhost, let askedAt else { return }
         self.askedAt = nil
-        dueAt = now + max(Self.minInterval, (now - askedAt) * Self.replyTimeFactor)
+        // The longer the ranking has kept the broker busy, the later it is requested again.
+        let replyTime = now - askedAt
+        dueAt = now + max(Self.minInterval, replyTime * Self.replyTimeFactor)
         if let queues {
             busiest = queues
             rankedAt = now

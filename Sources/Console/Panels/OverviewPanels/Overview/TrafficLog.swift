@@ -13,7 +13,8 @@ package struct TrafficLog: Sendable {
     package mutating func record(_ monitor: MonitorState) {
         let history = monitor.history.overview
 
-        // RabbitMQ omits a rate that has always been 0. Fill in 0, so that the chart draws a line along its base.
+        // RabbitMQ omits a rate that has always been 0. The monitor gives such a rate as 0, and a rate that is unknown
+        // as nil. Fill in 0 only in the first case, so that the chart draws a line along its base.
         let currentRates: [(WritableKeyPath<OverviewPoint, Double?>, Double?)] = [
             (\.publish, monitor.rate(\.publish)), (\.deliver, monitor.rate(\.deliverGet)),
             (\.confirm, monitor.rate(\.confirm)),
@@ -30,11 +31,11 @@ package struct TrafficLog: Sendable {
             points.insert(contentsOf: earlierSamples.map(withZeroRates), at: 0)
         }
         let lastRecordedTime = points.last?.time
-        let newSamples = history.reversed().prefix { sample in
+        let newSamplesNewestFirst = history.reversed().prefix { sample in
             guard let lastRecordedTime else { return true }
             return sample.time > lastRecordedTime
         }
-        points += newSamples.reversed().map(withZeroRates)
+        points += newSamplesNewestFirst.reversed().map(withZeroRates)
         if let newestTime = points.last?.time { dropSamples(olderThanAnHourBefore: newestTime) }
     }
 

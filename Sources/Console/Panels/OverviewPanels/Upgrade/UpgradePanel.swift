@@ -92,9 +92,10 @@ package struct UpgradePanel: ListPanel {
                 .warning
             }
         let step = checklist.steps.first.map { "to \($0): " } ?? ""
-        canvas.putInCorner(
-            ["\(checklist.title), \(checklist.verdict)", step + checklist.verdict, checklist.verdict], role,
-            of: state.listLayout.box)
+        let textsLongestFirst = [
+            "\(checklist.title), \(checklist.verdict)", step + checklist.verdict, checklist.verdict,
+        ]
+        canvas.putInCorner(textsLongestFirst, role, of: state.listLayout.box)
     }
 
     private static let columns: [Column<UpgradeRow>] = [

@@ -34,7 +34,7 @@ enum ExchangeRows {
     static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
         var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(routingDescription(exchange))")
-        // Every vhost has the same built-in exchanges, which would otherwise fill the screen.
+        // Every vhost has the same built-in exchanges, which would otherwise fill a list of several vhosts.
         row.comesLast = showsVhost && exchange.id.isBuiltInExchange
         return row
     }

@@ -35,18 +35,18 @@ package struct ExchangesPanel: ListPanel {
 
     /// The detail of one exchange or, if `ref` stands for a tree, the tree of bindings once they have been loaded.
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        let detail = state.monitor.detail.value
+        let fetched = state.monitor.detail.value
         let exchanges = state.monitor.exchanges.value?.items
         if ref.isTree {
-            guard let exchanges, let detail, case .topology = detail.target else {
+            guard let exchanges, let fetched, case .topology = fetched.target else {
                 return ObjectDetail(lines: [
                     .row(state.monitor.detail.error?.message ?? "Loading the bindings …", .dim, nil)
                 ])
             }
             return ObjectDetail(
-                treeFrom: ref.root, exchanges, detail.outgoing, queues: state.monitor.queues.value?.items ?? [])
+                treeFrom: ref.root, exchanges, fetched.outgoing, queues: state.monitor.queues.value?.items ?? [])
         }
-        return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
+        return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, fetched) }
     }
 
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {

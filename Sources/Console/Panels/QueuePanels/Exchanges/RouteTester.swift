@@ -69,11 +69,13 @@ struct RouteTester: PanelDialog {
 
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let area = ChromeLayout(canvas.size).panel
-        let lines = lines(state, width: area.columns - 4)
+        let borderAndPaddingColumns = 4
+        let lines = lines(state, width: area.columns - borderAndPaddingColumns)
         let borderRows = 2
         // The two fields and a blank line are above the result.
         let resultRow = 3
         let fieldColumn = 13
+        let maxFieldWidth = 80
         let hiddenCount = lines.count - (area.rows - borderRows - resultRow)
         canvas.fill(area, .text)
         let box = TitledBox(
@@ -84,7 +86,8 @@ struct RouteTester: PanelDialog {
                 canvas.put(label, .dim, column: 0, row: row)
                 let isHeadersField = row == 1
                 canvas.put(
-                    field: field, column: fieldColumn, row: row, width: min(80, canvas.size.columns - fieldColumn),
+                    field: field, column: fieldColumn, row: row,
+                    width: min(maxFieldWidth, canvas.size.columns - fieldColumn),
                     isFocused: isInHeaders == isHeadersField)
             }
             for (row, line) in zip(resultRow..<max(resultRow, canvas.size.rows), lines) {
@@ -148,7 +151,7 @@ struct RouteTester: PanelDialog {
     ) {
         guard let routingExchange = topology.routingExchange(name) else { return }
         let isFirstVisit = visitedExchanges.insert(name.exact).inserted
-        guard isFirstVisit, visitedExchanges.count < Self.maxLines else { return }
+        guard isFirstVisit else { return }
         var branches = routingExchange.bindings.map {
             (
                 label: $0.condition, to: $0.destination, isQueue: $0.destinationType == .queue,
@@ -156,7 +159,8 @@ struct RouteTester: PanelDialog {
             )
         }
         if let alternate = routingExchange.alternate {
-            branches.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
+            let isTaken = steps.contains(.alternate(of: name.exact))
+            branches.append((label: "(unroutable)", to: alternate, isQueue: false, isTaken: isTaken))
         }
         branches.sort { first, second in
             if first.isTaken != second.isTaken { return first.isTaken }
@@ -164,11 +168,11 @@ struct RouteTester: PanelDialog {
         }
         for (index, branch) in branches.enumerated() where lines.count < Self.maxLines {
             let isLast = index == branches.count - 1
-            let isUnknown = branch.isTaken && branch.isQueue && !route.certainQueues.contains(branch.to.exact)
+            let isUncertainQueue = branch.isTaken && branch.isQueue && !route.certainQueues.contains(branch.to.exact)
             let target =
                 branch.isQueue
                 ? "queue \(branch.to)" : "exchange \(branch.to) (\(topology.exchange(branch.to)?.type ?? "missing"))"
-            let mark = Self.mark(isTaken: branch.isTaken, isUnknown: isUnknown)
+            let mark = Self.mark(isTaken: branch.isTaken, isUnknown: isUncertainQueue)
             let connector = isLast ? "└─" : "├─"
             let label = branch.label.isEmpty ? "" : branch.label + " "
             lines.append(("\(mark.text) \(indent)\(connector) \(label)→ \(target)", mark.role))

@@ -21,10 +21,12 @@ struct ShownBody: Sendable {
 
     /// The beginning of the body, on one line.
     func preview(width: Int) -> String {
-        // A character takes at most four bytes in UTF-8, and a byte takes three columns in hex.
-        let firstBytes = bytes.prefix(max(0, width) * 4)
+        let maxBytesPerCharacter = 4
+        let firstBytes = bytes.prefix(max(0, width) * maxBytesPerCharacter)
         guard let text = Self.text(firstBytes, isCut: isCut || firstBytes.count < bytes.count) else {
-            return BodyFormat.hex(firstBytes.prefix(max(0, width) / 3 + 1), " ")
+            let columnsPerByte = 3
+            let bytesToFillLine = max(0, width) / columnsPerByte + 1
+            return BodyFormat.hex(firstBytes.prefix(bytesToFillLine), " ")
         }
         return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
@@ -53,7 +55,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
     static func fitting(_ body: ShownBody) -> [BodyFormat] {
         guard let text = body.text else { return [.hex, .text] }
         let isJSON = JSONLayout.lines(text, isCut: body.isCut) != nil
-        return isJSON ? allCases : [.text, .hex]
+        return isJSON ? [.json, .text, .hex] : [.text, .hex]
     }
 
     /// The body in lines. Only the hex format depends on the width.
@@ -113,7 +115,9 @@ enum BodyFormat: String, CaseIterable, Sendable {
             let gap = String(repeating: "   ", count: bytesPerLine - bytes.count)
             let printable = UInt8(ascii: " ")...UInt8(ascii: "~")
             let letters = String(decoding: bytes.map { printable.contains($0) ? $0 : UInt8(ascii: ".") }, as: UTF8.self)
-            let offset = hex([UInt8(start >> 8 & 255), UInt8(start & 255)], "")
+            let highByte = UInt8(truncatingIfNeeded: start >> 8)
+            let lowByte = UInt8(truncatingIfNeeded: start)
+            let offset = hex([highByte, lowByte], "")
             return [(offset + "  ", .dim), (hex(bytes, " ") + gap, .text), ("  " + letters, .dim)]
         }
     }

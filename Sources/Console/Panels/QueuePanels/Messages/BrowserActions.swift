@@ -223,8 +223,9 @@ extension Form {
         -> Form
     {
         let maxCount = HoldStatus.maxMessages
+        let maxMebibytes = HoldStatus.maxBytes >> 20
         let countField = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : maxCount)")
-            .hint("Up to \(maxCount.grouped) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
+            .hint("Up to \(maxCount.grouped) messages, and \(maxMebibytes) MiB.")
         return Form(
             "Look at the messages of \(queue.name)", verb: "Read", fields: [countField] + safetyField(copies), at: now
         ) {
@@ -273,6 +274,7 @@ extension Mutation {
                 {
                     throw .notBegun("the move", reason: obstacle)
                 }
+                // Messages that are to be sent back must be held, which the management API cannot do.
                 return try await context.worker(MessageFeedWorker.self)
                     .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
             },
@@ -284,8 +286,8 @@ extension Mutation {
     }
 
     /// The text of the dialog that confirms sending dead letters back to their origin. Normally a second dialog follows
-    /// once the messages have been read. There is no second dialog if cancelling it would requeue and so lose messages;
-    /// this one then carries all the warnings.
+    /// once the messages have been read. Cancelling that one requeues them. So if the queue could drop requeued
+    /// messages, this dialog is the only one, and carries all the warnings.
     private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
         async throws(EndpointError) -> BlastRadius
     {
@@ -309,18 +311,16 @@ extension Mutation {
         -> [PanelEffect]
     {
         let effects = MessagesPanel.markFailedIfNeeded(after: result)
-        let moveResult = state.feed?.sendBack?.result
-        // The broker may have dropped some of the requeued messages. Add that warning to the result of a move. Without
-        // a move, leave the status line as it is.
-        if let risk = try? result.get().atRisk.first {
-            guard let moveResult else { return effects }
-            return effects + [
-                .status(StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)"))
-            ]
+        // The broker may have dropped some of the requeued messages.
+        let risk = try? result.get().atRisk.first
+        if let moveResult = state.feed?.sendBack?.result {
+            guard let risk else { return effects + [.status(moveResult)] }
+            let warning = StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)")
+            return effects + [.status(warning)]
         }
-        if let moveResult { return effects + [.status(moveResult)] }
-        // The Messages panel itself shows how the reading ended, so its status line is cleared.
-        return state.panel == .messages ? effects + [.status(nil)] : effects
+        // The Messages panel itself shows how the reading ended, so its status line is cleared if there was no risk.
+        let clearsStatus = risk == nil && state.panel == .messages
+        return clearsStatus ? effects + [.status(nil)] : effects
     }
 
     /// The `request` of a browse mutation. Two mutations with equal requests count as the same change.

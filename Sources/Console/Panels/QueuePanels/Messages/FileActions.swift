@@ -94,7 +94,10 @@ extension MessagesPanel {
             ? state.keyName(of: .restoreAll) : "\(state.keyName(opening: .queues)) \(state.keyName(of: .copies))"
         let leadingText = "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in "
         let hint = "  \(key) restores"
-        let locationWidth = max(12, state.panelSize.columns - 6 - leadingText.count - hint.count)
+        let minLocationWidth = 12
+        // The line is drawn with a margin of two columns and one space on each side.
+        let lineWidth = state.panelSize.columns - 6
+        let locationWidth = max(minLocationWidth, lineWidth - leadingText.count - hint.count)
         return leadingText + TextWidth.cutMiddle(location, locationWidth) + hint
     }
 }
@@ -153,8 +156,10 @@ extension Mutation {
         ) {
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             try requireNoOtherConsumers(of: queueInfo, queue)
-            let base64Bytes = (queueInfo.messageBytes ?? 0) / 3 &* 4
-            let neededBytes = max(order.count * bytesEach, base64Bytes)
+            // Base64 turns 3 bytes into 4. The multiplication wraps, so that an absurd reported size cannot trap.
+            let estimateFromQueueSize = (queueInfo.messageBytes ?? 0) / 3 &* 4
+            let estimateFromHeldMessages = order.count * bytesEach
+            let neededBytes = max(estimateFromHeldMessages, estimateFromQueueSize)
             return (neededBytes, try requireFreeSpace(neededBytes, for: copy))
         }
 
@@ -230,11 +235,11 @@ extension Mutation {
     /// which restores record their progress.
     func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
         guard let path = choice.file, let order = request as? MoveOrder else { return self }
-        let file = notes.map { RestoreFile(path: path, notes: $0) }
+        let trackedFile = notes.map { RestoreFile(path: path, notes: $0) }
         var restore = self
         restore.readBlastRadius = { endpoint, effects throws(EndpointError) in
             var radius = try await readBlastRadius(endpoint, effects)
-            radius.warnings += file.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
+            radius.warnings += trackedFile.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
             return radius
         }
         restore.perform = { context throws(EndpointError) in
@@ -246,11 +251,11 @@ extension Mutation {
                 var takenFile = TakenFile(path: path)
                 takenFile?.restored.formUnion(IndexSet(tally.copiedOffsets))
                 try takenFile?.save()
-                if let file {
-                    let notes = try RestoreNotes(
-                        file, reader: try MessageFileReader(path: path), order, on: context.endpoint.address)
-                    try notes.recordRestore()
-                    try notes.record(restored: IndexSet(tally.copiedOffsets))
+                if let trackedFile {
+                    let progress = try RestoreNotes(
+                        trackedFile, reader: try MessageFileReader(path: path), order, on: context.endpoint.address)
+                    try progress.recordRestore()
+                    try progress.record(restored: IndexSet(tally.copiedOffsets))
                 }
             } catch {
                 tally.problem = error.description

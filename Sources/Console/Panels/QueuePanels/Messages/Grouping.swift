@@ -16,6 +16,7 @@ package enum Grouping: Hashable, Sendable {
     /// each header that occurs. A header whose name is also that of a built-in value gets the prefix "header.".
     package static func all(for messages: some Sequence<ReadMessage>) -> [Grouping] {
         let headerNames = messages.flatMap { $0.properties.headers?.pairs.map(\.name) ?? [] }
+        // `x-death` is a whole list of deaths. The built-in values "reason" and "origin" are offered in its place.
         let headers = Set(headerNames).subtracting(["x-death"])
         let names = headers.sorted().prefix(maxHeaderNames).map {
             ReadMessage.ownNames.contains($0) ? "header." + $0 : $0

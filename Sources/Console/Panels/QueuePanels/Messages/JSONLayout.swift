@@ -91,7 +91,10 @@ struct JSONLayout {
 
     /// Copies a token that has no quotes or brackets. Returns whether it is a number, `true`, `false` or `null`.
     private mutating func readLiteral() -> Bool {
-        let bytes = rest.prefix { $0 > UInt8(ascii: " ") && !Self.literalEnds.contains($0) }
+        let bytes = rest.prefix { byte in
+            let isSpaceOrControl = byte <= UInt8(ascii: " ")
+            return !isSpaceOrControl && !Self.literalEnds.contains(byte)
+        }
         let token = String(decoding: bytes, as: UTF8.self)
         copyBytes(token.utf8.count)
         let isNumber = token.utf8.allSatisfy("0123456789+-.eE".utf8.contains) && Double(token) != nil

@@ -200,7 +200,8 @@ extension MessageFeed {
             role: .warning)
     }
 
-    /// Explains that consumers cannot get the held messages or, if nothing was read, why not.
+    /// Explains that consumers cannot get the held messages or, if nothing was read, why not. If the queue has more
+    /// messages than were read, it also says how to search them all.
     private func heldQueueWords(key: (Action) -> String) -> RowDescription {
         if log.receivedCount == 0, let hold, !hold.isReading {
             let text =

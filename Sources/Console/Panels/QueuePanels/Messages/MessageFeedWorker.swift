@@ -174,9 +174,10 @@ final class MessageFeedWorker: Worker {
         } catch .notBegun(let what, let reason) where mayUseManagement {
             // Fall back to the management API. It requeues the messages at once, and its JSON is too inexact for a
             // safety copy, so refuse if a safety copy is wanted and requeueing could lose messages.
-            let losses = try await MovePlan.read(lookOrder, at: endpoint).source?.losses(
-                returning: .init(), heldSince: nil)
-            guard lookOrder.safetyCopies == nil || losses == [] else {
+            let sourceQueue = try await MovePlan.read(lookOrder, at: endpoint).source
+            let unreadMessage = QueueBehaviour.Message()
+            let isRequeueSafe = sourceQueue?.losses(returning: unreadMessage, heldSince: nil) == []
+            guard lookOrder.safetyCopies == nil || isRequeueSafe else {
                 throw .notBegun(
                     what, reason: "\(reason); switch the safety copy off to browse via the management API")
             }
@@ -229,8 +230,10 @@ final class MessageFeedWorker: Worker {
         var tailStatus = source.tail
         var hold: HoldStatus?
         var search: SearchStatus?
+        // Only a source that reads a queue holds messages.
         let isQueue = source.hold != nil
         let batch = isQueue ? Self.queueBatch : Self.batch
+        // This first, empty arrival tells the console that the reading has begun.
         post([.news(.arrived(ticket, [], tailStatus))])
         do throws(EndpointError) {
             while (try? await Task.sleep(for: Self.pace)) != nil {
@@ -262,7 +265,8 @@ final class MessageFeedWorker: Worker {
             post([.news(.ended(ticket, reason: error.message))])
         }
         await source.close()
-        if source.tail != nil { contents.withLock { $0.openTails -= 1 } }
+        let isTail = source.tail != nil
+        if isTail { contents.withLock { $0.openTails -= 1 } }
         // Post an empty event to wake the console, which checks `isBusy` only after an event.
         post([])
     }
@@ -274,9 +278,12 @@ final class MessageFeedWorker: Worker {
         var result: Result<Int?, EndpointError> = .success(nil)
         do throws(EndpointError) {
             source = try await open(.stream(stream, from: .first), at: endpoint)
-            for _ in 0..<Self.firstMessageAttempts where result == .success(nil) {
+            for _ in 0..<Self.firstMessageAttempts {
                 guard (try? await Task.sleep(for: Self.pace)) != nil else { break }
-                result = .success(try source?.dequeue(atMost: 1).first?.offset)
+                if let offset = try source?.dequeue(atMost: 1).first?.offset {
+                    result = .success(offset)
+                    break
+                }
             }
         } catch {
             result = .failure(error)

@@ -49,16 +49,17 @@ struct MessageFilterPrompt: PanelDialog {
 
     /// Draws the prompt in the last row. Above it goes the filter's error, or else a hint on the syntax.
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let row = canvas.size.rows - 1
-        canvas.putPrompt("/", field, row: row)
+        let promptRow = canvas.size.rows - 1
+        canvas.putPrompt("/", field, row: promptRow)
         let help: Phrase =
             if case .failure(let problem) = parsedFilter { (problem.text, .critical) } else {
                 (MessageSelection.hint, .dim)
             }
-        let lines = TextWidth.wrap(help.text, canvas.size.columns - 2, limit: 3)
-        for (row, line) in zip((row - lines.count)..., lines) {
+        let margin = 1
+        let lines = TextWidth.wrap(help.text, canvas.size.columns - 2 * margin, limit: 3)
+        for (row, line) in zip((promptRow - lines.count)..., lines) {
             canvas.fill(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .text)
-            canvas.put(line, help.role, column: 1, row: row)
+            canvas.put(line, help.role, column: margin, row: row)
         }
     }
 }

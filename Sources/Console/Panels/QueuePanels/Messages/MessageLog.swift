@@ -89,12 +89,12 @@ package struct MessageLog: Sendable {
             if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
         if followsNewest { cursor = max(0, rows.count - 1) }
-        let hiddenExcess = writeOffExcess(in: hiddenEntries[...])
-        hiddenEntries.removeFirst(hiddenExcess)
-        let forgottenCount = writeOffExcess(in: rows.prefix(cursor))
-        rows.removeFirst(forgottenCount)
-        cursor -= forgottenCount
-        top = max(0, top - forgottenCount)
+        let hiddenExcessCount = writeOffExcess(in: hiddenEntries[...])
+        hiddenEntries.removeFirst(hiddenExcessCount)
+        let listedExcessCount = writeOffExcess(in: rows.prefix(cursor))
+        rows.removeFirst(listedExcessCount)
+        cursor -= listedExcessCount
+        top = max(0, top - listedExcessCount)
         updateGroupsAndMarks()
     }
 

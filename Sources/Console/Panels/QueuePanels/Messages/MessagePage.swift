@@ -21,6 +21,10 @@ package struct MessagePage: Sendable {
     private static let maxValueLength = 1_024
     /// The maximum number of lines that are shown of one header, such as a stack trace.
     private static let maxValueLines = 200
+    /// The maximum number of dead-letterings that the path shows. The newest ones are kept.
+    private static let maxDeaths = maxHeaders
+    /// The indentation of the rest of a wrapped line, in a value that has several lines.
+    private static let wrappedValueIndent = 6
 
     package let source: Source
     /// The formats in which the body can be shown.
@@ -55,7 +59,7 @@ package struct MessagePage: Sendable {
     /// Adds where the message was published, and each queue from which it was dead-lettered.
     private mutating func addPath(of message: ReadMessage, clock: (Int) -> String) {
         // Put the oldest death first. It records the exchange and the key with which the message was first published.
-        let deaths = message.deaths.prefix(Self.maxHeaders).reversed()
+        let deaths = message.deaths.prefix(Self.maxDeaths).reversed()
         let exchange = deaths.first?.exchange ?? message.exchange
         add([
             ("published to ", .dim), (exchange.isEmpty ? "the default exchange" : exchange, .text),
@@ -96,7 +100,8 @@ package struct MessagePage: Sendable {
             if valueLines.count > 1 {
                 add([(field.name, .dim)])
                 for line in valueLines.prefix(Self.maxValueLines) {
-                    add([("  " + Self.cut(line.replacing("\t", with: "    ")), .text)], indent: 6, isProse: false)
+                    let text = "  " + Self.cut(line.replacing("\t", with: "    "))
+                    add([(text, .text)], indent: Self.wrappedValueIndent, isProse: false)
                 }
                 if valueLines.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
                 continue
@@ -134,13 +139,15 @@ package struct MessagePage: Sendable {
         var line: [Phrase] = []
         var columns = 0
         let lineWidth = source.width
+        // A break gains room only once the line extends beyond the indentation.
+        func wouldBreakGainRoom() -> Bool { columns > indent }
         func fitsOnlyOnNextLine(_ text: String) -> Bool {
             let textWidth = TextWidth.of(text)
             return columns + textWidth > lineWidth && indent + textWidth <= lineWidth
         }
         for (text, role) in phrases {
             var part = ""
-            if isProse, columns > indent, fitsOnlyOnNextLine(text) {
+            if isProse, wouldBreakGainRoom(), fitsOnlyOnNextLine(text) {
                 lines.append(line)
                 line = []
                 part = String(repeating: " ", count: indent)
@@ -148,7 +155,7 @@ package struct MessagePage: Sendable {
             }
             for character in text {
                 let width = TextWidth.of(String(character))
-                if columns + width > lineWidth, columns > indent {
+                if columns + width > lineWidth, wouldBreakGainRoom() {
                     lines.append(line + [(part, role)])
                     line = []
                     part = String(repeating: " ", count: indent)

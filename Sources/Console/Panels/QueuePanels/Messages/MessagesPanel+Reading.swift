@@ -29,9 +29,9 @@ extension PanelContext {
 
     /// Clears the status line, opens the Messages panel and starts reading a stream at `start`.
     package func read(_ stream: QueueID, from start: StreamStart) -> [PanelEffect] {
-        [.status(nil)] + showReading(.stream(stream, from: start), newTicket) + [
-            .read(.begin(newTicket, stream, start))
-        ]
+        let ticket = newTicket
+        let showFeed = showReading(.stream(stream, from: start), ticket)
+        return [.status(nil)] + showFeed + [.read(.begin(ticket, stream, start))]
     }
 
     /// Stops reading messages. Those that were already received stay on the screen.
@@ -119,7 +119,8 @@ extension MessagesPanel {
             feed?.phase = .failed(reason)
             // The Messages panel shows the failure itself. Any other panel needs a message in the status line.
             guard state.panel != .messages else { break }
-            return [.refuse("\(endedFeed.isQueue ? "Reading " : "The ")\(endedFeed.title) ended: \(reason)")]
+            let subject = endedFeed.isQueue ? "Reading \(endedFeed.title)" : "The \(endedFeed.title)"
+            return [.refuse("\(subject) ended: \(reason)")]
         case .firstOffset(let stream, let result):
             let now = state.now
             return [
@@ -132,6 +133,7 @@ extension MessagesPanel {
     /// Called when the user's editor has closed. Keeps `body` as the draft and, if it differs from the original, opens
     /// the form that asks where to publish it.
     package mutating func edited(_ body: [UInt8], _ state: any PanelContext) -> [PanelEffect] {
+        // Ignore the edit unless the message that was given to the editor is still the one that actions apply to.
         guard let feed, let entry = feed.targetEntries.first, entry.number == feed.draft?.number else { return [] }
         // Most editors add a newline at the end.
         let newline = UInt8(ascii: "\n")
@@ -151,11 +153,12 @@ extension MessagesPanel {
     /// Puts held messages back if the user has been idle for too long, fits the feed to the screen, requests another
     /// batch if there is room, and advances a send-back that is in progress.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        // Once the broker has first answered, count the messages that exist only in files. Setting `onlyInFiles` makes
-        // all later calls skip this step, including the recursive one.
+        // Once the broker has first answered, count the messages that exist only in files. A replay has no broker,
+        // and so never counts them.
         if onlyInFiles == nil, let folder = state.existingCopiesDirectory, state.monitor.overview.value != nil,
             !state.isReplay
         {
+            // This makes all later calls skip the count, including the recursive one below.
             onlyInFiles = []
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }

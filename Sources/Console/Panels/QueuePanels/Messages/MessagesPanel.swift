@@ -28,7 +28,7 @@ package struct MessagesPanel: BackgroundPanel {
     package init() {}
 
     /// The line that other panels show while this one holds a queue's messages unacked, tails an exchange or reads a
-    /// stream. Nil while it shows a file, which does not involve the broker.
+    /// stream. Nil while it shows a file, which does not involve the broker, and if it holds messages during a move.
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
         // While a move is running, the stop key applies to the move.

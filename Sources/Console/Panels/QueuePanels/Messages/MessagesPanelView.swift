@@ -109,9 +109,10 @@ enum MessagesPanelView {
         _ canvas: inout Canvas
     ) {
         let whole = Rect(canvas.size)
-        let hiddenCount = page.lines.count - top - layout.page.count
+        let visibleRows = layout.page.count
+        let linesBelowScreen = page.lines.count - top - visibleRows
         let title = selectedMessageTitle(of: feed, state) + " in " + feed.order.target.name
-        var note: Phrase = (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key)
+        var note: Phrase = (linesBelowScreen > 0 ? "\(linesBelowScreen) more" : "", .key)
         if case .failed = feed.phase { note = feed.state }
         drawBorder(TitledBox(title, isFocused: true), note, in: whole, &canvas)
         draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
@@ -121,8 +122,9 @@ enum MessagesPanelView {
     private static func drawPreview(
         _ feed: MessageFeed, _ state: any PanelContext, in preview: Rect, _ canvas: inout Canvas
     ) {
+        let borderRows = 2
         // The message gets at least half of the rows, so that the boxes under it do not move with each message.
-        let neededRows = max(2 + (feed.page?.lines.count ?? 0), canvas.size.rows / 2)
+        let neededRows = max(borderRows + (feed.page?.lines.count ?? 0), canvas.size.rows / 2)
         let id = feed.order.target
         // Draw the charts below those rows. What remains is the area for the message.
         let area = RelatedObjects.fill(preview, under: neededRows, state, &canvas) {
@@ -181,10 +183,12 @@ enum MessagesPanelView {
             guard freeWidth >= min(TextWidth.of(text), minTruncatedWidth) else { continue }
             pen += canvas.put(TextWidth.cutEnd(text, freeWidth), role, column: pen, row: inside.row) + gap
         }
+        // The table starts under the counts, reaches from border to border, and has one more row for its headings.
         let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
         canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
+        let areaBelowHeadings = inside.below(2)
         // If the list is empty, the explanation uses its rows, so that a long error fits.
-        let explanationArea = feed.log.rows.isEmpty ? inside.below(2) : layout.explanation
+        let explanationArea = feed.log.rows.isEmpty ? areaBelowHeadings : layout.explanation
         let explanation = feed.words(key: state.keyName(of:))
         explanation.draw(in: explanationArea, &canvas)
     }
@@ -193,25 +197,30 @@ enum MessagesPanelView {
 
     /// The columns before the body; the last ones are dropped first if there is no room.
     private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [ListColumn] {
+        func textColumn(_ head: String, _ text: @escaping (MessageLog.Entry) -> String) -> ListColumn {
+            (head: head, isFigure: false, role: .text, text: text)
+        }
+        func figureColumn(_ head: String, _ text: @escaping (MessageLog.Entry) -> String) -> ListColumn {
+            (head: head, isFigure: true, role: .dim, text: text)
+        }
         // The clamping keeps the conversion to `Int` from trapping.
-        let now = Int(min(max(state.wallTime, 0), 1e12))
+        let farFuture = 1e12
+        let now = Int(min(max(state.wallTime, 0), farFuture))
         let position: ListColumn =
             switch feed.order {
-            case .tail: ("RECEIVED", false, .dim, { arrivalTime(of: $0.message, state) })
+            case .tail: (head: "RECEIVED", isFigure: false, role: .dim, text: { arrivalTime(of: $0.message, state) })
             case .stream, .file:
-                (feed.file == nil ? "OFFSET" : "LINE", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
-            case .queue: ("#", true, .dim, { "\($0.number + 1)" })
+                figureColumn(feed.file == nil ? "OFFSET" : "LINE") { $0.message.offset.map { "\($0)" } ?? "" }
+            case .queue: figureColumn("#") { "\($0.number + 1)" }
             }
-        let key: ListColumn = (
-            "KEY", false, .text, { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
-        )
-        let size: ListColumn = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
+        let key = textColumn("KEY") { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
+        let size = figureColumn("SIZE") { Figures.bytes($0.message.size) }
         // Only a queue or a file gets the columns for a message's age, task and failure.
         guard feed.isQueue || feed.file != nil else { return [position, key, size] }
-        let age: ListColumn = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
-        let why: ListColumn = ("WHY", false, .text, { $0.failure?.reason ?? "" })
-        let from: ListColumn = ("FROM", false, .text, { $0.failure?.originName ?? "" })
-        let task: ListColumn = ("TASK", false, .text, { $0.task ?? "" })
+        let age = figureColumn("AGE") { Figures.age($0.message.since.map { .seconds(now - $0) }) }
+        let why = textColumn("WHY") { $0.failure?.reason ?? "" }
+        let from = textColumn("FROM") { $0.failure?.originName ?? "" }
+        let task = textColumn("TASK") { $0.task ?? "" }
         return [position, age, task, why, from, size, key]
     }
 
@@ -229,9 +238,11 @@ enum MessagesPanelView {
     ) -> Int {
         let end = canvas.size.columns - 1
         // The latest messages are measured too, so that the columns do not move with every message.
-        let entriesToMeasure = visibleEntries + feed.log.rows.suffix(20)
+        let latestEntries = feed.log.rows.suffix(20)
+        let entriesToMeasure = visibleEntries + latestEntries
         // The first three columns are reserved for the cursor and the mark.
         var pen = 3
+        let gap = 2
         let maxCellWidth = max(12, end / 4)
         for column in columns(feed, state) {
             let widestCell = entriesToMeasure.map { TextWidth.of(column.text($0)) }.max() ?? 1
@@ -242,7 +253,7 @@ enum MessagesPanelView {
                 canvas.put(
                     column.text(entry), column.role, column: pen, row: row, cell: width, alignsRight: column.isFigure)
             }
-            pen += width + 2
+            pen += width + gap
         }
         return pen
     }
@@ -286,7 +297,8 @@ enum MessagesPanelView {
         _ feed: MessageFeed, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
         let log = feed.log
-        let rows = area.rows - 2
+        let borderRows = 2
+        let rows = area.rows - borderRows
         TitledBox(
             "By \(log.grouping.title)", count: Figures.part(rows, of: log.groups.count),
             key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
@@ -295,14 +307,16 @@ enum MessagesPanelView {
         let top = RowWindow.top(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
             let meterWidth = canvas.size.columns / 8
-            let countWidth = (log.groups.first?.count ?? 0).grouped.count
+            let largestGroup = log.groups.first
+            let countWidth = (largestGroup?.count ?? 0).grouped.count
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
                 let shareOfMessages = Double(group.count) / Double(log.rows.count)
                 canvas.putMeter(shareOfMessages, column: 1, row: row, width: meterWidth)
                 let countEnd = meterWidth + 2 + countWidth
                 canvas.put(group.count.grouped, .text, endingAt: countEnd, row: row)
                 let labelColumn = countEnd + 1
-                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - labelColumn - 1)
+                let maxLabelLength = 500
+                let label = TextWidth.cutEnd(group.label.prefix(maxLabelLength), canvas.size.columns - labelColumn - 1)
                 canvas.put(label, .text, column: labelColumn, row: row)
                 if feed.groupsHaveFocus, top + row == log.groupCursor { highlightRow(row, &canvas) }
             }

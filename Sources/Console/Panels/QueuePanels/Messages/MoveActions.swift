@@ -37,16 +37,19 @@ extension Mutation {
     /// confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         let (verb, inProgress) = order.verbs
-        // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
         let takesFromQueue = order.source == .queue
         let isCopy = order.keeps
+        // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
+        let onlyReads = isCopy && !takesFromQueue && !order.publishes
         return Mutation(
             words: Words(
                 verb: verb, inProgress: inProgress.capitalizedFirst,
                 queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
             target: order.from, changes: [.move(order)], logged: order.logged, request: order,
-            readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
+            readBlastRadius: { _, sideEffects in
+                BlastRadius { _ in [summary ?? order.summary] + sideEffects.planDetails }
+            },
             refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
             willStart: { state in
                 let move = MoveUnderWay(order: order, startedAt: state.now)
@@ -55,7 +58,7 @@ extension Mutation {
             },
             perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)
             },
-            onlyReads: isCopy && !takesFromQueue && !order.publishes,
+            onlyReads: onlyReads,
             usesAMQP: takesFromQueue || order.publishes,
             job: .move,
             didEnd: { state, result in

@@ -52,11 +52,13 @@ extension Form {
     package static func move(
         _ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, notes: String? = nil, at now: Duration
     ) -> Form {
+        // If all the messages have failed somewhere, suggest sending them back there.
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
         let summary = choice.words + (body.map { " It gets the new body (\($0.count.counting("byte")))." } ?? "")
         let isHeld = choice.holder != nil
         let isEditedInQueue = body != nil && isHeld
-        let belongsInOwnQueue = isEditedInQueue || choice.file != nil
+        let isRestoredFromFile = choice.file != nil
+        let belongsInOwnQueue = isEditedInQueue || isRestoredFromFile
         let suggestedTarget = belongsInOwnQueue && !sendsBack ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",

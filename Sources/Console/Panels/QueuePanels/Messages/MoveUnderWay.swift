@@ -11,8 +11,9 @@ package struct MoveUnderWay: Hashable, Sendable {
     /// Whether the user has asked to stop the move.
     package var isStopping = false
 
-    /// The move's progress, for the line that every panel shows. `stopKey` names the key that stops the move. It is nil
-    /// after the user has switched to another broker.
+    /// The move's progress, for the line that every panel shows.
+    ///
+    /// - Parameter stopKey: The key that stops the move; nil after the user has switched to another broker.
     package func words(at now: Duration, stopKey: String?) -> String {
         let description =
             "\(order.verbs.inProgress) \(order.from.name)" + (order.namesTarget ? " → \(order.target.words)" : "")

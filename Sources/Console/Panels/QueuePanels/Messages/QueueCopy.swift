@@ -41,11 +41,11 @@ package struct QueueCopy: Hashable, Sendable {
 
     /// The text that confirms a purge or deletion with a copy. `caveat` is the sentence specific to that action.
     private func blastRadius(_ queueInfo: QueueInfo, undo: Undo?, caveat: String) -> BlastRadius {
-        let bytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map { bodyBytes, messageCount in
+        let fileBytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map { bodyBytes, messageCount in
             bodyBytes &+ messageCount &* Self.lineOverheadBytes
         }
         let messages = queueInfo.messagesReady?.counting("ready message") ?? "The ready messages"
-        let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
+        let size = fileBytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
         return BlastRadius(undo: undo) { age in
             [
                 "\(messages) (\(age)) will be saved to a copy, \(size): \(path)",
@@ -70,8 +70,8 @@ package struct QueueCopy: Hashable, Sendable {
             }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: original.removes)
     }
 
-    /// Moves the ready messages into the file. No purge follows, because it would delete messages that arrived
-    /// meanwhile.
+    /// The mutation that replaces the plain purge `original`: it empties the queue by moving the ready messages into
+    /// the file. The broker's own purge is never sent, because it would also delete messages that arrived meanwhile.
     package func purge(inPlaceOf original: Mutation) -> Mutation {
         var purge = mutation(inPlaceOf: original) { context throws(EndpointError) in
             .moved(try await context.move(order), by: order)
@@ -166,7 +166,11 @@ package struct QueueCopy: Hashable, Sendable {
             if let emptySince, isClassic || .now - emptySince >= statisticsLag {
                 return try await deleteAfterFinalMove(context, &tally, isClassic: isClassic)
             }
-            let timeout = isClassic ? statisticsLag / 2 : min(Self.statisticsTimeout, statisticsLag * 3)
+            // A classic queue's count is current, so a short wait is enough. A count that lags gets several statistics
+            // intervals to reach 0.
+            let currentCountTimeout = statisticsLag / 2
+            let laggingCountTimeout = min(Self.statisticsTimeout, statisticsLag * 3)
+            let timeout = isClassic ? currentCountTimeout : laggingCountTimeout
             if emptySince == nil, .now - start > timeout {
                 return queueInfo.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
                     ?? "its count is not known"
@@ -182,7 +186,8 @@ package struct QueueCopy: Hashable, Sendable {
     private func deleteAfterFinalMove(_ context: BrokerServices, _ tally: inout MoveTally, isClassic: Bool)
         async throws(EndpointError) -> String?
     {
-        // A quorum queue does not support `if-empty`, so run the move once more to check that it is empty.
+        // Run the move once more to check that the queue is empty. For a quorum queue this is the last check, because
+        // it supports neither `if-empty` nor `if-unused`.
         let finalMove = try await context.move(order)
         tally.moved += finalMove.moved
         if finalMove.moved > 0 || finalMove.problem != nil {
@@ -206,8 +211,7 @@ extension Mutation {
             mutation.removes = nil
             mutation.undo = .restoring(restore, to: target)
         }
-        // If no messages were saved, drop the restore from the undo. It is the only step that has a `job`.
-        if tally.moved == 0 { mutation.undo?.steps.removeAll { $0.job != nil } }
+        if tally.moved == 0 { mutation.undo?.steps.removeAll(where: Undo.restoresCopy) }
         return mutation
     }
 
@@ -348,8 +352,10 @@ struct ListCopies: PanelRequest {
     }
 
     private func commandMenu(for file: CopyFile) -> ChoiceMenu {
-        ChoiceMenu(
-            title: title(of: file), verb: "run", key: "U", choices: Command.allCases.map { (" ", $0.title) }, cursor: 0
+        let blankMark = " "
+        return ChoiceMenu(
+            title: title(of: file), verb: "run", key: "U", choices: Command.allCases.map { (blankMark, $0.title) },
+            cursor: 0
         ) { choice, state in run(Command.allCases[choice], on: file, state) }
     }
 

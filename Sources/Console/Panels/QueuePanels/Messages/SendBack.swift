@@ -28,6 +28,7 @@ extension MessageFeed {
             self.sendBack?.hasOfferedMove = true
             // If requeueing could lose messages, the user confirmed before they were read, so do not ask again.
             let needsConfirmation = hold?.isHarmedByReturn != true
+            // Only the confirmation shows the user where each message goes.
             order.isReviewed = needsConfirmation
             let move = Mutation.move(order, heldBy: ticket)
             return [needsConfirmation ? .confirm(move) : .send(move)]

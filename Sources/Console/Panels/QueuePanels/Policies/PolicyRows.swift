@@ -45,7 +45,8 @@ enum PolicyRows {
         let allPolicies = monitor.policies.value ?? []
         let queues = monitor.everyQueue.value
         let loadedQueues = queues?.items ?? []
-        let queuesToMatch = loadedQueues.count * allPolicies.count <= maxMatches ? loadedQueues : []
+        let isMatchingTooCostly = loadedQueues.count * allPolicies.count > maxMatches
+        let queuesToMatch = isMatchingTooCostly ? [] : loadedQueues
         var budget = Pattern.Budget()
         return policies.map { policy in
             var warning: String?

@@ -19,26 +19,28 @@ package struct ClusterSnapshot: Hashable, Sendable {
     package static func read(
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterSnapshot {
-        var faults: FaultState?
+        var faultState: FaultState?
         // Check the capability first, because a remote endpoint conforms to `FaultInjecting` even if its broker cannot
         // inject faults.
         if try await endpoint.capabilities().injectsFaults {
-            faults = try await (endpoint as? any FaultInjecting)?.faults()
+            faultState = try await (endpoint as? any FaultInjecting)?.faults()
         }
-        var nodes = faults?.nodes.map { ClusterNode(name: $0.name, state: $0.state) } ?? []
+        var nodes = faultState?.nodes.map { ClusterNode(name: $0.name, state: $0.state) } ?? []
         var page = Page<QueueInfo>(whole: [])
         do throws(EndpointError) {
             // The fault state already lists the nodes. Any other broker must be asked for them.
-            if faults == nil { nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) } }
+            if faultState == nil {
+                nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) }
+            }
             page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
         } catch {
             // If no node is serving, listing the queues may fail. Ignore that, so that the user can still restart the
             // nodes.
-            let isClusterKnownDown = faults != nil && !nodes.contains(where: \.isServing)
+            let isClusterKnownDown = faultState != nil && !nodes.contains(where: \.isServing)
             guard isClusterKnownDown else { throw error }
         }
         let snapshot = ClusterSnapshot(
-            queues: page.items, queueCount: page.totalCount, nodes: nodes, links: faults?.links ?? [])
+            queues: page.items, queueCount: page.totalCount, nodes: nodes, links: faultState?.links ?? [])
         for name in fault?.nodes ?? [] where !snapshot.nodes.contains(where: { $0.name == name }) {
             throw .notFound("node '\(name)'")
         }
@@ -82,27 +84,32 @@ package struct ClusterSnapshot: Hashable, Sendable {
 
     /// One sentence for each way in which the fault affects queues.
     private static func queueSentences(for fault: Fault, _ impact: FaultImpact) -> [String] {
-        var sentences: [String] = []
-        func addSentence(_ queues: [QueueID], _ singular: String, _ plural: String) {
-            guard !queues.isEmpty else { return }
+        func sentence(_ queues: [QueueID], _ singular: String, _ plural: String) -> String? {
+            guard !queues.isEmpty else { return nil }
             let effect = queues.count == 1 ? singular : plural
-            sentences.append(Self.list(queues) + " " + effect)
+            return Self.list(queues) + " " + effect
         }
-        addSentence(
-            impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",
-            "lose their majority and stop; confirmed messages are kept.")
-        addSentence(
-            impact.losesLeader, "loses its leader; another member takes over.",
-            "lose their leaders; other members take over.")
-        addSentence(
-            impact.unavailable, "has no replica and is unavailable until the node is back.",
-            "have no replicas and are unavailable until the node is back.")
-        if case .node(_, let kind) = fault, [.crash, .powerLoss, .restart].contains(kind) {
-            addSentence(
-                impact.transient, "is not durable, and is lost with its messages.",
-                "are not durable, and are lost with their messages.")
-        }
-        return sentences
+        let endsNodeProcess: Bool =
+            switch fault {
+            case .node(_, .crash), .node(_, .powerLoss), .node(_, .restart): true
+            default: false
+            }
+        let lostQueues: [QueueID] = endsNodeProcess ? impact.transient : []
+        let sentences: [String?] = [
+            sentence(
+                impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",
+                "lose their majority and stop; confirmed messages are kept."),
+            sentence(
+                impact.losesLeader, "loses its leader; another member takes over.",
+                "lose their leaders; other members take over."),
+            sentence(
+                impact.unavailable, "has no replica and is unavailable until the node is back.",
+                "have no replicas and are unavailable until the node is back."),
+            sentence(
+                lostQueues, "is not durable, and is lost with its messages.",
+                "are not durable, and are lost with their messages."),
+        ]
+        return sentences.compactMap { $0 }
     }
 
     private static func caveat(for fault: Fault) -> String? {

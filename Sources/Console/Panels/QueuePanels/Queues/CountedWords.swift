@@ -12,6 +12,10 @@ import WarrenTerminal
 extension CountedQueues {
     /// The minimum panel width, in columns, at which the list's border has room for a long node name.
     private static let wideColumns = 140
+    /// The width up to which the note about missing metrics keeps a long node name, in a wide panel.
+    private static let maxMissingNoteWidth = 60
+    /// The minimum panel width, in columns, at which the border also says "no Prometheus".
+    private static let minColumnsForSourceNote = 100
     /// Figures that are older than this many polling intervals are shown as a warning.
     private static let intervalsUntilOld = 3
 
@@ -22,7 +26,7 @@ extension CountedQueues {
         if let firstMissing = counts.missing.first {
             let moreSuffix = counts.missing.count > 1 ? " +\(counts.missing.count - 1)" : ""
             // A width of 0 always shortens the node's name.
-            let maxWidth = state.panelSize.columns >= Self.wideColumns ? 60 : 0
+            let maxWidth = state.panelSize.columns >= Self.wideColumns ? Self.maxMissingNoteWidth : 0
             parts.append((state.nodeNames.fit("no metrics: \(firstMissing.node)\(moreSuffix)", maxWidth), .warning))
         }
         let readTimes = state.queuesOnScreen.compactMap { readAt[$0] }
@@ -35,7 +39,7 @@ extension CountedQueues {
         case .prometheus: parts.append(("rates \(Figures.age(age)) old", role))
         case .management:
             parts.append(("rows \(Figures.age(age)) old", role))
-            if state.panelSize.columns >= 100 { parts.append(("no Prometheus", .dim)) }
+            if state.panelSize.columns >= Self.minColumnsForSourceNote { parts.append(("no Prometheus", .dim)) }
         }
         return parts
     }

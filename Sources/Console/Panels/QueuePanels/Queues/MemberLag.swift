@@ -18,6 +18,7 @@ struct MemberLag: Hashable, Sendable {
             guard replica.isUp, let lastWritten = replica.lastWritten else {
                 return MemberLag(node: replica.node, entries: nil)
             }
+            // A broker may report any number. Without negative ones, the subtraction cannot overflow.
             let entries = max(0, commitIndex) - max(0, lastWritten)
             return entries >= leastEntries ? MemberLag(node: replica.node, entries: entries) : nil
         }

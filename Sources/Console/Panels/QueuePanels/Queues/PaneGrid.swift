@@ -56,6 +56,7 @@ struct PaneGrid {
         var bands: [Band] = []
         for pane in QueuePane.allCases {
             let lines = pane.detail(state).lines
+            // In the border, the title has a space on each side.
             let titleWidth = TextWidth.of(pane.title(state)) + 2
             let contentWidth = lines.reduce(titleWidth) { max($0, $1.width) }
             // The border and its padding take four columns and two rows.

@@ -120,7 +120,9 @@ extension PanelContext {
     /// Why the user must type to confirm a change of these queues; nil if a key press is enough.
     private func reasonForTypedConfirmation(of queues: [QueueInfo], _ totals: MessageTotals) -> String? {
         if totals.uncountedQueues > 0 { return "No message count for \(totals.uncountedQueues.counting("queue"))" }
-        if totals.ready &+ totals.unacked &+ totals.heldBack > BlastRadius.typedNameLimit { return "Many messages" }
+        // The counts come from the broker, so let an overflow wrap rather than trap.
+        let messageCount = totals.ready &+ totals.unacked &+ totals.heldBack
+        if messageCount > BlastRadius.typedNameLimit { return "Many messages" }
         // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
         // messages.
         let uncheckedCount = queues.count { monitor.hasOnlyCounts(of: $0.id) }
@@ -141,6 +143,7 @@ extension PanelContext {
                 ? "A message leaves its queue only after it is written to disk. Unacked messages stay."
                 : "A queue is deleted only if it then has no ready or unacked messages and no consumers.",
         ]
+        // RabbitMQ has no `if-empty` for a quorum queue, so a message can arrive between the check and the deletion.
         if change == .delete, queues.contains(where: { $0.type == .quorum }) {
             sentences.append("A message that is published to a quorum queue at the last moment is lost.")
         }

@@ -93,9 +93,9 @@ enum QueueDetailView {
 
     /// The short facts under the figures: the queue's type and flags, its node, its running members and its policies.
     private static func traits(_ queue: QueueInfo) -> [String] {
-        var kind = [
-            queue.mirrors?.isEmpty == false ? "mirrored classic (deprecated)" : queue.type?.rawValue ?? "type –"
-        ]
+        let isMirrored = queue.mirrors?.isEmpty == false
+        let typeName = queue.type?.rawValue ?? "type –"
+        var kind = [isMirrored ? "mirrored classic (deprecated)" : typeName]
         if queue.durable == true { kind.append("durable") }
         if queue.durable == false { kind.append("transient") }
         if queue.autoDelete == true { kind.append("auto-delete") }
@@ -114,14 +114,16 @@ enum QueueDetailView {
     /// after the unacked count.
     private static func drawFigures(_ row: QueueRow, _ state: any PanelContext, _ canvas: inout Canvas) {
         let queue = row.queue
-        let figures: [(String, String)] = [
+        let leadingFigures: [(String, String)] = [
             ("state", queue.state ?? Figures.notProvided), ("ready", row.readyText),
             ("unacked", row.unackedText + (row.isStalled ? "!" : "")),
+        ]
+        let trailingFigures: [(String, String)] = [
             ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),
             ("memory", Figures.bytes(queue.memory)),
         ]
         var pen = 0
-        for (label, value) in figures.prefix(3) + queue.heldBackFigures + figures.dropFirst(3) {
+        for (label, value) in leadingFigures + queue.heldBackFigures + trailingFigures {
             guard pen + TextWidth.of(label) + 1 + TextWidth.of(value) <= canvas.size.columns else { break }
             pen += canvas.put(label, .dim, column: pen, row: 0) + 1
             pen += canvas.put(value, state.showsOldFigures ? .stale : .text, column: pen, row: 0) + 2

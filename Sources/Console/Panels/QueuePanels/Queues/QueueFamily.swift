@@ -84,7 +84,8 @@ extension Column<QueueRow> {
             return counts.count == queues.count ? counts.saturatedSum : nil
         }
         let width = 5
-        return count(title, width, 0, meaning, ready).dimmedIfZero
+        let highestPriority = 0
+        return count(title, width, highestPriority, meaning, ready).dimmedIfZero
             .written { row in members(row)?.isEmpty == false ? Figures.count(ready(row)) : "" }
             .styled { row in members(row)?.filter(\.isProblem).map(\.severity).max()?.role }
             .hiddenIfEmpty

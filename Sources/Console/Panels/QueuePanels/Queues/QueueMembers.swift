@@ -54,7 +54,8 @@ struct QueueMembers {
         return table(
             ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
             replicas.map { replica in
-                let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
+                let state = replica.state ?? Figures.notProvided
+                let role = state == "leader" ? "LEADER" : state
                 let isOnline = replica.isUp && (queue.online?.contains(replica.node) ?? true)
                 let isBehind = laggingNodes.contains(replica.node)
                 let figures = [
@@ -77,12 +78,14 @@ struct QueueMembers {
     }
 
     /// Lays out a table. Each row has a node, to which it links, then the node's role, and then any figures.
-    private func table(_ heads: [String], _ rows: [(cells: [String], role: ThemeRole)]) -> [ObjectDetail.Line] {
-        let texts = TextTable.lines([heads] + rows.map(\.cells), figures: 2..<heads.count, widest: 20)
+    private func table(_ heads: [String], _ rows: [(cells: [String], colour: ThemeRole)]) -> [ObjectDetail.Line] {
+        let figureColumns = 2..<heads.count
+        let maxColumnWidth = 20
+        let texts = TextTable.lines([heads] + rows.map(\.cells), figures: figureColumns, widest: maxColumnWidth)
         var lines: [ObjectDetail.Line] = [.row(texts[0], .dim, nil)]
         for (text, row) in zip(texts.dropFirst(), rows) {
             let node = row.cells[0]
-            lines.append(.row(text, row.role, link(node)))
+            lines.append(.row(text, row.colour, link(node)))
         }
         return lines
     }

@@ -46,6 +46,7 @@ struct QueueMessages {
     }
 
     private static func deliveryLimitText(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
+        // An unknown broker is treated as Warren, so that no RabbitMQ release's default limit is assumed.
         let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
         guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
             return "none: a message may return forever"
@@ -77,7 +78,9 @@ struct QueueMessages {
         let year10000InMilliseconds = 253_402_300_800_000
         guard let next = queue.nextDelayedAt, (0..<year10000InMilliseconds).contains(next) else { return "" }
         let date = Date(timeIntervalSince1970: Double(next / 1_000))
-        return "next retry \(date.formatted(.iso8601.dateTimeSeparator(.space)).dropLast()) UTC"
+        let isoText = date.formatted(.iso8601.dateTimeSeparator(.space))
+        let textWithoutZoneLetter = isoText.dropLast()
+        return "next retry \(textWithoutZoneLetter) UTC"
     }
 }
 

@@ -81,13 +81,17 @@ extension Mutation {
                 return .accepted
             },
             evidence: .queue(id, exists: false), removes: .queue(id)
-        ).offeringCopy(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
+        ).offeringCopy(ifEmpty || ifUnused ? nil : copy) { queueCopy, plainDeletion in
+            // Replace the plain deletion with one that first moves the messages into the copy.
+            queueCopy.delete(inPlaceOf: plainDeletion)
+        }
     }
 }
 
 extension BlastRadius {
     /// What a purge destroys: the ready messages, and possibly delayed messages and dead letters.
     static func purging(_ queue: QueueInfo) -> BlastRadius {
+        // The counts come from the broker, so let an overflow wrap rather than trap.
         BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
             let ready = queue.messagesReady.map { "\($0.grouped) ready will be deleted (\(age))." }
             var sentences = [
@@ -108,6 +112,7 @@ extension BlastRadius {
         let ready = queue.messagesReady
         let unacked = queue.messagesUnacknowledged
         return BlastRadius(
+            // The counts come from the broker, so let an overflow wrap rather than trap.
             lostMessages: both(ready, unacked).map { $0 &+ $1 &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
             allowsOptions: queue.type == nil || queue.type == .classic,

@@ -69,8 +69,8 @@ struct QueuePager: ListArranger {
         return request
     }
 
-    /// The request for the page that is `step` pages from the loaded one. Nil if there is no such page, or while the
-    /// previously requested page has not arrived.
+    /// The request for the page that is `step` pages from the loaded one, but no further than the last page. Nil if
+    /// that is the loaded page or lies before the first, or while the previously requested page has not arrived.
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest? {
         guard let page = state.monitor.queues.value else { return nil }
         // If the requested page no longer exists, the broker sends the first page or an empty one.
@@ -160,7 +160,9 @@ struct QueuePager: ListArranger {
         let list = state.list
         guard !list.filter.isEmpty else { return [] }
         let filter = Filter<QueueInfo>(unchecked: list.filter)
-        var parts: [(String, ThemeRole)] = [(filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge)]
+        // An invalid text is parsed as an empty filter, and is shown as it was typed.
+        let label = filter.isEmpty ? "filter \(list.filter)" : filter.words
+        var parts: [(String, ThemeRole)] = [(label, .badge)]
         // The monitor filters the counts of all queues, but only once it has received the current filter.
         let filtersOnlyThisPage =
             if let counted = state.monitor.counted { counted.filter != list.filter } else { filtersLocally(state) }

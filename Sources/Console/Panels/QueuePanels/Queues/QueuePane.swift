@@ -58,8 +58,9 @@ package enum QueuePane: String, CaseIterable, Sendable {
             ]
         }
         if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
+        let borderAndSpacingWidth = 6
         return LinkConsumers.lines(consumers, detail(state)?.links) {
-            consumerTable($0, width: state.panelSize.columns - 6)
+            consumerTable($0, width: state.panelSize.columns - borderAndSpacingWidth)
         }
     }
 
@@ -119,15 +120,12 @@ package enum QueuePane: String, CaseIterable, Sendable {
     /// A consumer's client, prefetch, ack mode, user and tag. A prefetch of 0 means no limit.
     private static func cells(_ consumer: ConsumerInfo) -> [String] {
         let channel = consumer.channelDetails
-        let client = [
-            channel?.clientTitle, channel?.number.map { "(\($0))" }, consumer.active == false ? "waiting" : nil,
-        ]
-        return [
-            client.compactMap { $0 }.joined(separator: " "),
-            consumer.prefetchCount.map { $0 == 0 ? "∞" : Figures.count($0) } ?? Figures.notProvided,
-            consumer.ackRequired.map { $0 ? "yes" : "auto" } ?? Figures.notProvided,
-            channel?.user ?? Figures.notProvided, consumer.consumerTag,
-        ]
+        let channelNumber: String? = channel?.number.map { "(\($0))" }
+        let waitingNote: String? = consumer.active == false ? "waiting" : nil
+        let client = [channel?.clientTitle, channelNumber, waitingNote].compactMap { $0 }.joined(separator: " ")
+        let prefetch = consumer.prefetchCount.map { $0 == 0 ? "∞" : Figures.count($0) } ?? Figures.notProvided
+        let ackMode = consumer.ackRequired.map { $0 ? "yes" : "auto" } ?? Figures.notProvided
+        return [client, prefetch, ackMode, channel?.user ?? Figures.notProvided, consumer.consumerTag]
     }
 }
 

@@ -150,7 +150,8 @@ struct QueuePath: Sendable {
             }
             return
         }
-        let targets = routes.flatMap(\.queues).map(\.wrappedValue).distinctNames
+        let reachableNames = routes.flatMap(\.queues).map(\.wrappedValue)
+        let targets = reachableNames.distinctNames
         let through = exchange.isEmpty ? "" : " through \(exchange)"
         if targets.isEmpty {
             let isKnown = routes.allSatisfy(\.isComplete)
@@ -159,7 +160,8 @@ struct QueuePath: Sendable {
                 depth: depth, isKnown ? .warning : .dim, opens: exchange, isQueue: false)
         }
         for target in targets.prefix(Self.branchLimit(atDepth: depth)) {
-            let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
+            let isCertain = routes.contains { $0.certainQueues.contains(target.exact) }
+            let verb = isCertain ? "go" : "may go"
             // For a queue further along the path, also say how long the dead letters wait in it.
             let delay = depth > 0 ? ttlSuffix(in: name) : ""
             addLine("→ dead letters \(verb) to \(target)\(through)\(delay)", depth: depth, opens: target, isQueue: true)

@@ -197,8 +197,9 @@ enum QueueRows {
     private static let unackedWidth = 8
 
     /// Shortens a text of the form "count/limit" to the count alone if it is too wide for the UNACK column. A trailing
-    /// "!" is kept.
+    /// "!", which marks a stalled queue, is kept.
     private static func fittedToUnackedColumn(_ text: String) -> String {
+        // A text is never wider than its number of bytes, and counting those is cheaper than measuring it.
         guard text.utf8.count > unackedWidth, TextWidth.of(text) > unackedWidth, let slash = text.firstIndex(of: "/")
         else { return text }
         return String(text[..<slash]) + (text.hasSuffix("!") ? "!" : "")
@@ -248,6 +249,7 @@ enum QueueRows {
         let columns = exported.compactMap { heading, fieldName in
             plainColumns.first { $0.field?.name == fieldName }?.titled(heading)
         }
+        // This column is never drawn, so its width and its priority are 0.
         let arguments = Column<QueueInfo>.text("arguments", 0, 0, "the arguments of its declaration") { queue in
             queue.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
         }

@@ -49,8 +49,10 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     /// Previews the queue with those panes that need no extra request.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         var detail = ObjectDetail()
-        let hasConsumers = state.targetRow?.queue.consumerDetails != nil
-        for pane in [QueuePane.consumers, .settings, .members, .messages] where pane != .consumers || hasConsumers {
+        var panes: [QueuePane] = [.settings, .members, .messages]
+        let areConsumersLoaded = state.targetRow?.queue.consumerDetails != nil
+        if areConsumersLoaded { panes.insert(.consumers, at: 0) }
+        for pane in panes {
             detail.head(pane.title(state))
             detail.lines += QueuePane.lines(pane, state)
         }
@@ -75,10 +77,11 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     }
 
     /// Requests the selected queue individually once the selection stops moving, because the list of queues does not
-    /// include consumers. If there is no new queue to request, it keeps the path of the open queue up to date.
+    /// include consumers. If there is no new queue to request, it keeps the open queue's ``QueuePath`` up to date.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let wantedQueue = state.queueToRead
-        let canRequestNow = wantedQueue == nil || state.isSelectionResting
+        let isDeselecting = wantedQueue == nil
+        let canRequestNow = isDeselecting || state.isSelectionResting
         guard wantedQueue != requestedQueue, canRequestNow else { return readPath(state) }
         requestedQueue = wantedQueue
         return [.monitor(.select(wantedQueue))]

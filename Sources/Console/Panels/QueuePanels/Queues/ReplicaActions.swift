@@ -174,7 +174,8 @@ extension PanelContext {
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
         let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)
-        let runningMembers = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
+        let onlineMembers = queue.online ?? members
+        let runningMembers = members.filter { onlineMembers.contains($0) && !nodesDown.contains($0) }
         func rank(_ member: String) -> Int {
             guard runningMembers.contains(member) else { return 0 }
             return member == queue.leader ? 2 : 1

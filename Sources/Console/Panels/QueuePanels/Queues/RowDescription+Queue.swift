@@ -65,10 +65,11 @@ extension RowDescription {
     /// complete.
     private static func uncountedTrafficNote(_ row: QueueRow) -> String? {
         let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
+        // A rate of uncounted traffic that could be measured has already been added to the broker's rate.
         let directions = rates.filter { $0.rate == .unknown }.map(\.name)
-        let uncountedTraffic =
-            row.purpose == .work || row.queue.isStream
-            ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
+        // The row does not say which traffic is missing, so the likely kinds are inferred from the queue's use.
+        let isUsedByClients = row.purpose == .work || row.queue.isStream
+        let uncountedTraffic = isUsedByClients ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
         guard !directions.isEmpty else { return nil }
         let names = directions.joined(separator: " and ")
         let subjectAndVerb = directions.count == 1 ? "rate does" : "rates do"
@@ -82,7 +83,8 @@ extension RowDescription {
     private static func trend(_ row: QueueRow) -> String? {
         let outlook = row.outlook
         guard outlook.isSteady, let net = outlook.netRate, abs(net) >= minTrendRate else { return nil }
-        return "\(net > 0 ? "Growing" : "Draining") (\(net.asGrowth)/min)"
+        let growthPerMinute = net.asGrowth
+        return "\(net > 0 ? "Growing" : "Draining") (\(growthPerMinute)/min)"
             + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }
 

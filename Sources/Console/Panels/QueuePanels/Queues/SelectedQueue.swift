@@ -42,6 +42,7 @@ extension PanelContext {
     /// The latest data on a queue, which comes either from its row in the list or from the request for that queue
     /// alone. The row is preferred only if it is newer and has full statistics.
     private func latestInfo(of id: QueueID) -> QueueInfo? {
+        // The selected row needs no search.
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else {
             if let row { return row.queue }
@@ -60,7 +61,8 @@ extension PanelContext {
 }
 
 extension QueueInfo {
-    /// Updates the members from their own reports, because RabbitMQ (4.3.6) still reports a leader that was removed.
+    /// Updates the members from their own reports, because RabbitMQ (4.3.6) goes on naming a member as the
+    /// leader after it has been removed.
     fileprivate mutating func updateMembers(from replicas: [ReplicaStatus]) {
         guard !replicas.isEmpty else { return }
         self.members = replicas.map(\.node)

@@ -32,7 +32,8 @@ struct SettingsInForce {
     private mutating func addTable(of entries: [Entry]) {
         func widest(_ texts: [String]) -> Int { texts.reduce(0) { max($0, TextWidth.of($1)) } }
         let nameWidth = widest(entries.map(\.name))
-        let valueWidth = min(24, widest(entries.map { "\($0.value)" }))
+        let maxValueWidth = 24
+        let valueWidth = min(maxValueWidth, widest(entries.map { "\($0.value)" }))
         for entry in entries {
             let cells = [
                 TextWidth.padRight(entry.name, nameWidth), TextWidth.padRight("\(entry.value)", valueWidth),
@@ -125,6 +126,7 @@ struct SettingsInForce {
         case "alternate-exchange": return "it only applies to exchanges"
         // At-least-once dead-lettering needs an overflow setting even without a length limit.
         case "overflow" where !rules.limitsLength && !rules.wantsAtLeastOnce: return "the queue has no length limit"
+        // A quorum queue treats this value as drop-head.
         case "overflow" where value == "reject-publish-dlx" && !rules.refusesWhenFull:
             return "a quorum queue drops its oldest messages instead"
         case "dead-letter-routing-key", "dead-letter-strategy":

@@ -68,6 +68,7 @@ extension ObjectDetail {
         func row(_ name: String, _ offset: Int?, _ lag: Int?, _ note: String, _ client: ChannelDetails?) -> Line {
             let figures = [offset.map { "\($0)" }, lag.map(\.grouped)]
             let text = Self.tableLine(name, figures.map { $0 ?? Figures.notProvided }, note)
+            // For a reader of the stream protocol, `client.name` is the name of its connection.
             let connection = client?.connectionName ?? client?.name
             return .row(text, .text, connection.map { Link(opens: .connection($0)) })
         }
@@ -88,9 +89,9 @@ extension ObjectDetail {
                 $0.channelDetails)
         }
         let rows = readerRows + consumerRows
-        let heads = Self.tableLine("NAME", ["OFFSET", "LAG"], "CLIENT")
+        let headings = Self.tableLine("NAME", ["OFFSET", "LAG"], "CLIENT")
         let placeholder = others == nil ? "Loading …" : "none"
-        lines += [.row(rows.isEmpty ? placeholder : heads, .dim, nil)] + rows
+        lines += [.row(rows.isEmpty ? placeholder : headings, .dim, nil)] + rows
     }
 
     private mutating func addPublishers(_ publishers: [StreamPublisher]) {

@@ -73,6 +73,7 @@ struct AttentionBox: BoxView {
             return isDataCurrent
         }
         let verdict = problems.verdict
+        // `.notRead` only means that the first answers are still to come, which gets no remark.
         return !verdict.muted.isEmpty || !verdict.notes.isEmpty || verdict.notChecked.contains { $0 != .notRead }
     }
 
@@ -115,7 +116,7 @@ struct AttentionBox: BoxView {
             canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
         }
         if let slot = slots.first(where: { $0.ref == Self.remarksLine }) {
-            canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
+            canvas.put(noProblemsText + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
         }
         if let slot = slots.first(where: { $0.ref == Self.audit }), let auditText = Self.auditText(state) {
             canvas.put([("· " + auditText, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
@@ -137,24 +138,29 @@ struct AttentionBox: BoxView {
 
         // The hints and the ages take the right end. The names and the summaries share the rest.
         let hintColumn = width - hints.compactMap { $0 }.widest { hint in "  \(hint.key) \(hint.label)" }
-        let ageColumn = hintColumn - max(3, ages.widest { $0 })
+        let minAgeWidth = 3
+        let ageColumn = hintColumn - max(minAgeWidth, ages.widest { $0 })
+        let endBeforeAges = ageColumn - 1
+        let nameColumn = 2
+        let columnGap = 2
         let isSummaryOnOwnLine = problemHeight == 2
-        let nameWidth = min(names.widest { $0 }, isSummaryOnOwnLine ? ageColumn - 3 : ageColumn / 2)
+        let nameWidth = min(names.widest { $0 }, isSummaryOnOwnLine ? endBeforeAges - nameColumn : ageColumn / 2)
         let fittedNames = TextWidth.cutDistinct(names, nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
         let indent = width < Self.widthForIndent ? 0 : 4
-        let summaryStart = isSummaryOnOwnLine ? indent : nameWidth + 4
-        let summaryEnd = isSummaryOnOwnLine ? width : ageColumn - 1
+        let summaryStart = isSummaryOnOwnLine ? indent : nameColumn + nameWidth + columnGap
+        let summaryEnd = isSummaryOnOwnLine ? width : endBeforeAges
 
         for (index, line) in visibleLines.enumerated() {
             let isOld = state.showsOldFigures || line.problem.freshness != .current
             let area = slots[index].area
             let role = isOld ? .stale : line.severity.role
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
-            canvas.put(fittedNames[index], role, column: 2, row: area.row, cell: nameWidth, alignsRight: false)
+            canvas.put(fittedNames[index], role, column: nameColumn, row: area.row, cell: nameWidth, alignsRight: false)
             drawSummary(of: line, isOld: isOld, in: area, from: summaryStart, to: summaryEnd, &canvas)
             canvas.put(ages[index], .dim, endingAt: hintColumn, row: area.row)
             if let hint = hints[index] {
-                canvas.put([(hint.key, .key), (hint.label, .dim)], column: hintColumn + 2, row: area.row, gap: 1)
+                let phrases: [Phrase] = [(hint.key, .key), (hint.label, .dim)]
+                canvas.put(phrases, column: hintColumn + columnGap, row: area.row, gap: 1)
             }
         }
     }
@@ -196,12 +202,17 @@ struct AttentionBox: BoxView {
         var overview = state[OverviewPanel.self]
         overview.select(line.problem.ref, in: .attention)
         let stateWithSelection = state.with(overview)
-        let remedy = line.remedies.compactMap(\.action).first { stateWithSelection.refusal(of: $0.action) == nil }
-        return remedy.map { (state.keyName(of: $0.action), $0 == .sendBack ? "send back" : $0.action.label) }
+        let remedies = line.remedies.compactMap(\.action)
+        guard let remedy = remedies.first(where: { stateWithSelection.refusal(of: $0.action) == nil }) else {
+            return nil
+        }
+        let consoleAction = remedy.action
+        // Sending back uses the console's action for moving, so it needs a label of its own.
+        return (state.keyName(of: consoleAction), remedy == .sendBack ? "send back" : consoleAction.label)
     }
 
     /// The text for a broker without problems. It is green only if everything was checked.
-    private var verdict: [Phrase] {
+    private var noProblemsText: [Phrase] {
         guard lines.isEmpty else { return [] }
         let verdict = state.verdict
         if verdict.notChecked.contains(.notRead) {

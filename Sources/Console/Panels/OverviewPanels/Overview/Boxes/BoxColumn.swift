@@ -5,11 +5,16 @@ import WarrenTerminal
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }
+    /// The width that any formatted number fits into.
+    private static var numberWidth: Int { 5 }
     /// The width of one numeric column with its gap.
-    private static var numberColumnWidth: Int { 7 }
+    private static var numberColumnWidth: Int { numberWidth + gap }
     /// The width that is reserved for the main numeric columns before the vhost column gets any room.
     private static var mainColumnsWidth: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
+    private static var vhostGap: Int { 1 }
+    /// The width that names may claim even in a narrow box, if whole names are not preferred.
+    private static var minNameRoom: Int { 12 }
     private static var maxGrowth: Int { 20 }
 
     private let head: String
@@ -32,6 +37,7 @@ struct BoxColumn<Item> {
 
     /// A left-aligned column that is as wide as its longest text.
     static func text(_ head: String, priority: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
+        // `fitting` sets the width, and `drawCells` writes the text, so the column draws nothing itself.
         var column = BoxColumn(head, width: 0, priority: priority) { _, _, _ in }
         column.text = text
         return column
@@ -40,7 +46,7 @@ struct BoxColumn<Item> {
     /// A right-aligned column that is wide enough for any formatted number, so that the layout does not shift.
     static func number(_ head: String, priority: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
         var column = Self.text(head, priority: priority, text)
-        column.width = max(5, column.width)
+        column.width = max(numberWidth, column.width)
         column.alignsRight = true
         return column
     }
@@ -63,26 +69,28 @@ struct BoxColumn<Item> {
     ) {
         let width = canvas.size.columns
         let names = items.map(name)
-        let longestName = max(4, names.widest(\.text))
-        let vhostRoom = width - longestName - mainColumnsWidth - 1
+        let nameHead = "NAME"
+        let longestName = max(nameHead.count, names.widest(\.text))
+        let vhostRoom = width - longestName - mainColumnsWidth - vhostGap
         let wholeVhostWidth = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
         // If the vhost column does not fit in full, show it only when two rows have the same name.
-        let needsVhost = Set(names.map(\.text)).count < names.count
-        let vhosts = wholeVhostWidth <= vhostRoom || needsVhost ? vhosts : []
+        let hasDuplicateNames = Set(names.map(\.text)).count < names.count
+        let showsVhosts = wholeVhostWidth <= vhostRoom || hasDuplicateNames
+        let shownVhosts = showsVhosts ? vhosts : []
         let vhostWidth = min(wholeVhostWidth, max(vhostRoom, vhostWidths.lowerBound))
-        let nameColumn = vhosts.isEmpty ? 0 : vhostWidth + 1
-        let nameRoom = prefersWholeNames ? width - nameColumn - numberColumnWidth : max(12, width / 2)
+        let nameColumn = shownVhosts.isEmpty ? 0 : vhostWidth + vhostGap
+        let nameRoom = prefersWholeNames ? width - nameColumn - numberColumnWidth : max(minNameRoom, width / 2)
         let columns = fitting(allColumns, to: items, in: width - nameColumn - min(longestName, nameRoom))
         // The names get the width that the columns leave. Growing columns share whatever the names do not need.
         let widthBesideColumns = columns.reduce(width - nameColumn) { rest, column in rest - column.width - gap }
         let growingCount = columns.count(where: \.grows)
         let nameWidth = growingCount == 0 ? widthBesideColumns : min(longestName, widthBesideColumns)
 
-        if !vhosts.isEmpty { canvas.put("VHOST", .header, column: 0, row: 0) }
-        for (line, text) in zip(1..., TextWidth.cutDistinct(vhosts, vhostWidth)) {
+        if !shownVhosts.isEmpty { canvas.put("VHOST", .header, column: 0, row: 0) }
+        for (line, text) in zip(1..., TextWidth.cutDistinct(shownVhosts, vhostWidth)) {
             canvas.put(text, .dim, column: 0, row: line)
         }
-        canvas.put("NAME", .header, column: nameColumn, row: 0)
+        canvas.put(nameHead, .header, column: nameColumn, row: 0)
         for (line, text) in TextWidth.cutDistinct(names.map(\.text), nameWidth, among: others()).enumerated() {
             canvas.put(text, names[line].role, column: nameColumn, row: line + 1)
         }
@@ -114,11 +122,12 @@ struct BoxColumn<Item> {
     private func drawCells(_ items: [Item], at column: Int, _ canvas: inout Canvas) {
         canvas.put(head, .header, column: column, row: 0, cell: width, alignsRight: alignsRight)
         for (line, item) in zip(1..., items) {
+            // A column either draws its cells itself or has a text for them.
             draw(item, Rect(column: column, row: line, columns: width, rows: 1), &canvas)
             guard let (text, role) = text?(item) else { continue }
-            // A zero is faint, so that the figures that matter stand out.
-            let isNothing = text == "0" || text == Figures.notProvided
-            let isDimmed = isNothing && role == .text
+            // A zero or a missing figure is faint, so that the figures that matter stand out.
+            let isZeroOrMissing = text == "0" || text == Figures.notProvided
+            let isDimmed = isZeroOrMissing && role == .text
             canvas.put(text, isDimmed ? .dim : role, column: column, row: line, cell: width, alignsRight: alignsRight)
         }
     }

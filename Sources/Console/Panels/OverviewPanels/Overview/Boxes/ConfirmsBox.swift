@@ -24,7 +24,8 @@ struct ConfirmsBox: BoxView {
         // If only some of the channels are loaded, say how many the figures cover.
         let scope = page.flatMap { $0.isWhole ? nil : "\(Figures.count($0.itemCount)) channels" }
         // A short box has no line for the publishers without confirms, so the border names them.
-        let note = size.rows < wantedRows ? noConfirmsText(width: size.columns - 2) : nil
+        let notePadding = 2
+        let note = size.rows < wantedRows ? noConfirmsText(width: size.columns - notePadding) : nil
         return TitledBox("Confirms", count: scope, note: note)
     }
 
@@ -37,7 +38,8 @@ struct ConfirmsBox: BoxView {
             let lines = TextWidth.wrap(
                 "A \(alarm.rawValue) alarm blocks all publishers", size.columns, limit: size.rows)
             for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }
-            return drawRateChart(rows: lines.count..<max(lines.count, size.rows), &canvas)
+            let rowsBelowWarning = lines.count..<max(lines.count, size.rows)
+            return drawRateChart(rows: rowsBelowWarning, &canvas)
         }
         if let reason = monitor.noRatesReason { return canvas.putEmpty("Unknown: \(reason)") }
 
@@ -45,7 +47,7 @@ struct ConfirmsBox: BoxView {
         if size.rows >= wantedRows, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
         let chartRows = max(1, size.rows - lines.count)
         drawRateChart(rows: 0..<chartRows, &canvas)
-        for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + line) }
+        for (offset, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + offset) }
     }
 
     private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
@@ -58,10 +60,13 @@ struct ConfirmsBox: BoxView {
     /// Draws the rate of confirms in the given rows: as a chart, or as a line of text if there is only one row.
     private func drawRateChart(rows: Range<Int>, _ canvas: inout Canvas) {
         let stats = state.monitor.overview.value?.messageStats
+        // Prefer the broker's total to the sum over the loaded channels. If both are missing, `monitor.rate` gives 0
+        // for a counter that RabbitMQ has left out.
         let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
         // LavinMQ counts confirm frames, and one frame may confirm many publishes.
         let countsFrames = state.monitor.capabilities?.product == .lavinMQ
-        let confirmsName = canvas.size.columns < 30 ? "rate" : "confirmed"
+        let isNarrow = canvas.size.columns < 30
+        let confirmsName = isNarrow ? "rate" : "confirmed"
         let name = countsFrames ? "ack frames" : confirmsName
         let channels: [Phrase] = summary.map { [($0.confirmingChannelCount.counting("channel"), .dim)] } ?? []
         let plot = Plot([state.traffic(name, rate, .confirm, \.confirm)], .perSecond, remarks: channels)
@@ -78,7 +83,9 @@ struct ConfirmsBox: BoxView {
     private func counts(width: Int) -> [Phrase] {
         guard let summary else { return [(state.monitor.channels.placeholderText ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {
-            return [(width < 40 ? "waiting: not reported" : "LavinMQ does not report waiting or nacks", .dim)]
+            // Only on LavinMQ is the count missing.
+            let explanation = "LavinMQ does not report waiting or nacks"
+            return [(explanation.count <= width ? explanation : "waiting: not reported", .dim)]
         }
         let waitingPhrase: Phrase = ("\(Figures.count(count)) waiting", .text)
         let troubles: [Phrase] = [
@@ -89,7 +96,8 @@ struct ConfirmsBox: BoxView {
 
         let warnings = troubles.filter { $0.role == .warning }
         let allPhrases = [waitingPhrase] + troubles
-        let gapsWidth = 4
+        let gapBetweenPhrases = 2
+        let gapsWidth = gapBetweenPhrases * (allPhrases.count - 1)
         let fits = TextWidth.of(allPhrases.map(\.text).joined()) + gapsWidth <= width
         return fits || warnings.isEmpty ? allPhrases : warnings + [waitingPhrase]
     }

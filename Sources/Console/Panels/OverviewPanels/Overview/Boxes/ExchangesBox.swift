@@ -17,6 +17,12 @@ struct ExchangesBox: BoxView {
     /// The minimum width to which routing keys are truncated. Shorter fragments would not be recognisable, so the keys
     /// are then left out.
     private static let minKeyWidth = 12
+    /// The spaces around a branch's routing keys, one on each side.
+    private static let keyPadding = 2
+    /// The space between the rates and the sparklines.
+    private static let sparklineGap = 2
+    private static let minWidthForSparklines = 60
+    private static let minTextWidthForType = 30
 
     private let state: any PanelContext
     private let routes: [Dashboard.Route]
@@ -86,8 +92,8 @@ struct ExchangesBox: BoxView {
         let visibleRoutes = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
 
         // Only a wide box has sparklines. They take the right fifth, and all text stops at the column `end`.
-        let sparklineWidth = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
-        let end = canvas.size.columns - (sparklineWidth > 0 ? sparklineWidth + 2 : 0)
+        let sparklineWidth = canvas.size.columns >= Self.minWidthForSparklines ? canvas.size.columns / 5 : 0
+        let end = canvas.size.columns - (sparklineWidth > 0 ? sparklineWidth + Self.sparklineGap : 0)
 
         for (index, route) in visibleRoutes.enumerated() {
             let exchange = route.exchange
@@ -96,7 +102,8 @@ struct ExchangesBox: BoxView {
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
             let name = slots[index].ref.name
             let vhost = state.monitor.showsVhost ? exchange.vhost : ""
-            let showsType = !exchange.name.isEmpty && end >= 30
+            let isDefaultExchange = exchange.name.isEmpty
+            let showsType = !isDefaultExchange && end >= Self.minTextWidthForType
             let type = showsType ? exchange.type ?? "" : ""
             canvas.put(
                 [(name, problemRole ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
@@ -106,9 +113,10 @@ struct ExchangesBox: BoxView {
             let rate = exchange.publishIn?.rate ?? (state.monitor.noRatesReason == nil ? 0 : nil)
             canvas.put(Figures.perSecond(rate), problemRole ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
             let points = state.monitor.history.object(.exchange(exchange.id))
+            let sparklineArea = Rect(column: end + Self.sparklineGap, row: area.row, columns: sparklineWidth, rows: 1)
             canvas.putTrend(
                 { TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: $0) },
-                .publish, unit: .perSecond, in: Rect(column: end + 2, row: area.row, columns: sparklineWidth, rows: 1))
+                .publish, unit: .perSecond, in: sparklineArea)
             drawBranches(route, problem: problemRole, in: area, end: end, &canvas)
         }
     }
@@ -120,6 +128,7 @@ struct ExchangesBox: BoxView {
     ) {
         let lineCount = area.rows - 1
         guard lineCount > 0 else { return }
+        // The only problem that an exchange can have is unroutable messages, which are drawn as a dead end.
         guard let branches = route.branches, !branches.isEmpty, problem == nil else {
             return drawDeadEnd(of: route, problem: problem, row: area.row + 1, &canvas)
         }
@@ -127,20 +136,21 @@ struct ExchangesBox: BoxView {
         let visibleBranches = branches.prefix(branches.count > lineCount ? lineCount - 1 : lineCount)
         // When space is short, drop the routing keys before truncating the queue names.
         let room = end - Self.rateWidth - Self.arrowWidth
-        let keyRoom = room - 2 - visibleBranches.widest(\.target.name)
+        let keyRoom = room - Self.keyPadding - visibleBranches.widest(\.target.name)
         let wholeKeysWidth = visibleBranches.widest(\.keys)
         let showsKeys = keyRoom >= min(wholeKeysWidth, Self.minKeyWidth)
         let keysWidth = showsKeys ? min(keyRoom, wholeKeysWidth) : 0
         let names = TextWidth.cutDistinct(
-            visibleBranches.map(\.target.name), max(1, room - (keysWidth > 0 ? keysWidth + 2 : 0)),
+            visibleBranches.map(\.target.name), max(1, room - (keysWidth > 0 ? keysWidth + Self.keyPadding : 0)),
             among: state[OverviewPanel.self].dashboard.queueNames)
         for (line, branch) in visibleBranches.enumerated() {
             let row = area.row + 1 + line
             let hasTraffic = (branch.rate ?? 0) > 0
             var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
             if keysWidth > 0 {
-                canvas.put(branch.keys, .dim, column: 2, row: row, cell: keysWidth, alignsRight: false)
-                pen = keysWidth + 3
+                let keysColumn = 2
+                canvas.put(branch.keys, .dim, column: keysColumn, row: row, cell: keysWidth, alignsRight: false)
+                pen = keysColumn + keysWidth + 1
             }
             pen += canvas.put("─▶ ", hasTraffic ? .publish : .dim, column: pen, row: row)
             let name = names[line] + (branch.target.panel == .exchanges ? " (exchange)" : "")
@@ -157,7 +167,8 @@ struct ExchangesBox: BoxView {
     /// Draws the line that replaces the branches if they are unknown or the messages reach no queue.
     private func drawDeadEnd(of route: Dashboard.Route, problem: ThemeRole?, row: Int, _ canvas: inout Canvas) {
         let text: String
-        if problem == nil, route.branches == nil {
+        let hasUnroutableMessages = problem != nil
+        if !hasUnroutableMessages, route.branches == nil {
             let isDefaultExchange = route.exchange.name.isEmpty
             text = isDefaultExchange ? "└─▶ queues by name" : "└── bindings not read"
         } else {

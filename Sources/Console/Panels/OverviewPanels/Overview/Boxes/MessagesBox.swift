@@ -10,7 +10,10 @@ import WarrenTerminal
 struct MessagesBox: BoxView {
     private let state: any PanelContext
     private var monitor: MonitorState { state.monitor }
+    /// One row for each of the three figures. A taller box draws charts.
     let wantedRows = 3
+    /// The minimum height at which the backlog gets a chart of its own.
+    private static let minRowsForBacklogChart = 12
 
     init(_ state: any PanelContext) { self.state = state }
 
@@ -22,6 +25,7 @@ struct MessagesBox: BoxView {
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let notes = borderNotes(size)
         let allNotes = notes.joined(separator: ", ")
+        // A note has a dash of the border and a space on each side, so it gets two columns less than the box's body.
         let hasRoom = TextWidth.of(allNotes) <= size.columns - 2
         return TitledBox(
             "Messages", count: state.chartSpan.rawValue, key: state.keyName(of: .chartSpan),
@@ -32,10 +36,14 @@ struct MessagesBox: BoxView {
     /// the user or vhosts that the totals cover, and the protocols that the totals leave out.
     private func borderNotes(_ size: Size) -> [String] {
         // The totals may cover only one user, or all vhosts while the lists show one.
-        let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
-        let readyText = size.rows < wantedRows ? "ready " + Figures.count(ready?.value) : nil
+        let vhostScope: String? = state.pageRequest.vhost == nil ? nil : "all vhosts"
+        let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? vhostScope
+        // Without room for charts, the box lists its figures. That list ends with the ready count and omits its growth.
+        let isDrawnAsList = size.rows <= wantedRows
+        let isReadyCountCutOff = size.rows < wantedRows
+        let readyText = isReadyCountCutOff ? "ready " + Figures.count(ready?.value) : nil
         var growthText: String?
-        if size.rows <= wantedRows, let growth = ready?.rate, growth != 0 {
+        if isDrawnAsList, let growth = ready?.rate, growth != 0 {
             growthText = Figures.signedRate(growth) + "/s"
         }
 
@@ -64,9 +72,10 @@ struct MessagesBox: BoxView {
             for (row, line) in reasonLines.enumerated() { canvas.put(line, .dim, column: 0, row: row) }
             return backlog.draw(in: area.below(reasonLines.count), axis: axis, &canvas)
         }
-        guard area.rows > 3 else { return Plot.list([rates, backlog], in: area, &canvas) }
-        // The backlog gets a full chart if it is changing and the box is tall enough, and otherwise a single row.
-        let backlogRows = area.rows >= 12 && !backlog.isConstant ? area.rows * 2 / 5 : 1
+        guard area.rows > wantedRows else { return Plot.list([rates, backlog], in: area, &canvas) }
+        // The backlog's chart takes two fifths of the height. Without a chart, its figure needs a single row.
+        let hasBacklogChart = area.rows >= Self.minRowsForBacklogChart && !backlog.isConstant
+        let backlogRows = hasBacklogChart ? area.rows * 2 / 5 : 1
         rates.draw(in: area.top(area.rows - backlogRows), axis: axis, &canvas)
         backlog.draw(in: area.below(area.rows - backlogRows), axis: axis, &canvas)
     }
@@ -123,13 +132,13 @@ extension MonitorState {
     func sumOfRows(_ figure: (QueueInfo) -> Int?) -> Int? {
         let areTotalsFresher = queues.isStale && !overview.isStale
         guard let page = queues.value, !areTotalsFresher else { return nil }
-        if let counted {
+        if let countsOfAllQueues = counted {
             // On a broker with many queues, the monitor has already computed the sums, but they are incomplete if a
             // filter is set. `figure` reads from a queue, so put the sums in a dummy queue.
             var totals = QueueInfo(vhost: "", name: "")
-            totals.messagesReady = counted.ready
-            totals.messagesUnacknowledged = counted.unacknowledged
-            return counted.filter.isEmpty ? figure(totals) : nil
+            totals.messagesReady = countsOfAllQueues.ready
+            totals.messagesUnacknowledged = countsOfAllQueues.unacknowledged
+            return countsOfAllQueues.filter.isEmpty ? figure(totals) : nil
         }
         // The broker's totals include the vhosts in which the user may not list the queues.
         let hasHiddenQueues = listedQueues.vhost == nil && vhosts.value?.contains(where: \.isClosed) == true

@@ -16,6 +16,8 @@ struct NodesBox: BoxView {
     private static let wideWidth = 60
     /// The maximum width of the memory meter, in columns. A wider meter would not be more informative.
     private static let maxMeterWidth = 30
+    /// A name up to this width is never truncated. A longer one may take a third of its line.
+    private static let guaranteedNameWidth = 8
 
     private let state: any PanelContext
     private let nodes: [NodeInfo]
@@ -75,20 +77,26 @@ struct NodesBox: BoxView {
         let visibleNodes = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0
         let isWide = width >= Self.wideWidth
-        // Fitting a name to a width of 0 always gives its short form.
-        let names = visibleNodes.map { state.nodeNames.fit($0.name, isWide ? width / 4 : 0) }
-        let nameWidth = min(names.widest { $0 }, max(8, width / 3))
+        // A full name may take a quarter of a wide line. Fitting a name to a width of 0 always gives its short form.
+        let maxFullNameWidth = isWide ? width / 4 : 0
+        let names = visibleNodes.map { state.nodeNames.fit($0.name, maxFullNameWidth) }
+        let maxNameWidth = max(Self.guaranteedNameWidth, width / 3)
+        let nameWidth = min(names.widest { $0 }, maxNameWidth)
+        let signWidth = "● ".count
+        let gapAfterName = isWide ? 2 : 1
         let facts = visibleNodes.map { self.facts($0, context, isWide: isWide) }
         let factWidths = (facts.first ?? []).indices.map { index in facts.widest { $0[index] } }
         for (index, node) in visibleNodes.enumerated() {
             let area = slots[index].area
             let nodeState = context.state(of: node)
-            let role = NodeRows.alarms(node).isEmpty ? nodeState?.role ?? .dim : .critical
+            let roleOfState: ThemeRole = nodeState?.role ?? .dim
+            let role = NodeRows.alarms(node).isEmpty ? roleOfState : .critical
             // Only a running node without alarms has the plain text colour.
             let isHealthy = role == .text
             canvas.put(Self.sign(for: role), isHealthy ? .good : role, column: area.column, row: area.row)
-            canvas.put(names[index], role, column: area.column + 2, row: area.row, cell: nameWidth, alignsRight: false)
-            let pen = area.column + nameWidth + (isWide ? 4 : 3)
+            let nameColumn = area.column + signWidth
+            canvas.put(names[index], role, column: nameColumn, row: area.row, cell: nameWidth, alignsRight: false)
+            let pen = nameColumn + nameWidth + gapAfterName
             guard isHealthy, node.hasFigures else {
                 let alarm = NodeRows.Alarm.all(of: node).first?.title
                 let shortStatus = isHealthy ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
@@ -118,15 +126,18 @@ struct NodesBox: BoxView {
         let width = area.columns
         let label = width >= Self.wideWidth ? "memory " : ""
         var pen = start
-        // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
+        let gapAfterMeter = 1
+        let gapBetweenFacts = 3
+        // Show as many facts as fit. The first must leave one cell for the memory meter, and the others about a fifth
+        // of the width.
         var meterWidth = area.endColumn - pen - label.count
         var factCount = 0
         for factWidth in factWidths {
             let isFirst = factCount == 0
-            let minMeterWidth = isFirst ? 0 : width / 5
-            guard meterWidth - factWidth - 2 >= minMeterWidth else { break }
-            let gapBefore = isFirst ? 1 : 3
-            meterWidth -= factWidth + gapBefore
+            let minMeterWidth = isFirst ? 1 : width / 5 - 1
+            let widthWithGap = factWidth + (isFirst ? gapAfterMeter : gapBetweenFacts)
+            guard meterWidth - widthWithGap >= minMeterWidth else { break }
+            meterWidth -= widthWithGap
             factCount += 1
         }
         meterWidth = min(meterWidth, Self.maxMeterWidth)
@@ -136,13 +147,13 @@ struct NodesBox: BoxView {
                 share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
                 width: meterWidth)
         }
-        pen += max(0, meterWidth) + 1
-        for column in 0..<factCount {
-            let isMemoryUse = column == 0
+        pen += max(0, meterWidth) + gapAfterMeter
+        for index in 0..<factCount {
+            let isMemoryUse = index == 0
             canvas.put(
-                facts[column], isMemoryUse ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
+                facts[index], isMemoryUse ? .text : .dim, column: pen, row: area.row, cell: factWidths[index],
                 alignsRight: isMemoryUse)
-            pen += factWidths[column] + 3
+            pen += factWidths[index] + gapBetweenFacts
         }
     }
 

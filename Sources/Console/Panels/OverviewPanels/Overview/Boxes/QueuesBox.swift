@@ -40,8 +40,8 @@ struct QueuesBox: BoxView {
         var note = monitor.hidden(from: .queues)
         let hasOnlyCountsOfAllQueues = monitor.counted != nil
         if hasOnlyCountsOfAllQueues {
-            let age = state[OverviewPanel.self].ranking.rankedAt.map { Figures.wholeAge(state.viewedAt - $0) }
-            note = age.map { "the worst, and the busiest \($0) ago" } ?? "the worst; not ranked by rate"
+            let rankingAge = state[OverviewPanel.self].ranking.rankedAt.map { Figures.wholeAge(state.viewedAt - $0) }
+            note = rankingAge.map { "the worst, and the busiest \($0) ago" } ?? "the worst; not ranked by rate"
         } else if let page = monitor.queues.value, !page.isWhole {
             note = "the worst and busiest of \(page.itemCount.grouped) loaded"
         }
@@ -89,8 +89,9 @@ struct QueuesBox: BoxView {
         let trendIndex = 1
         columns[trendIndex].grows = true
         let hasTrend = visibleQueues.contains { row in
-            let trendValues = row.trend(endingAt: state.viewedAt)
-            return ChartUnit.count.isWorthTrend(trendValues(Self.trendPoints))
+            let sampleTrend = row.trend(endingAt: state.viewedAt)
+            let samples = sampleTrend(Self.trendPoints)
+            return ChartUnit.count.isWorthTrend(samples)
         }
         if !hasTrend { columns.remove(at: trendIndex) }
         return columns

@@ -48,18 +48,20 @@ struct UnackedBox: BoxView {
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let whyConsumersAreUnknown = state.monitor.wiring.value?.consumersGap
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
-        let reason = whyConsumersAreUnknown.map { size.columns < 34 ? $0 : "no prefetch: \($0)" }
+        let minColumnsForLongNote = 34
+        let reason = whyConsumersAreUnknown.map { size.columns < minColumnsForLongNote ? $0 : "no prefetch: \($0)" }
         return TitledBox("Unacked", count: total, note: reason ?? more)
     }
 
     /// Draws the chart of the broker's unacked messages if there is room, and the queues below it.
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        let top = chartRows(canvas.size)
+        let chartHeight = chartRows(canvas.size)
+        // The chart always covers the whole broker. Its label says so if the queues are those of one vhost.
         let label = state.pageRequest.vhost == nil ? "unacked" : "all vhosts"
         Plot([state.traffic(label, brokerTotal.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
-            in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
+            in: Rect(canvas.size).top(chartHeight), axis: state.trafficAxis, &canvas)
         guard !slots.isEmpty else {
-            return canvas.putEmpty(state.monitor.queues.placeholderText ?? "No unacked messages.", from: top)
+            return canvas.putEmpty(state.monitor.queues.placeholderText ?? "No unacked messages.", from: chartHeight)
         }
         drawQueues(slots, &canvas)
     }
@@ -69,28 +71,32 @@ struct UnackedBox: BoxView {
     private func drawQueues(_ slots: [Slot], _ canvas: inout Canvas) {
         let width = canvas.size.columns
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
-        let wideWidth = 48
-        let waits = visibleQueues.map { silence($0, isWide: width >= wideWidth) }
+        let minWidthForLongWaits = 48
+        let waits = visibleQueues.map { silence($0, isWide: width >= minWidthForLongWaits) }
         let countWidth = visibleQueues.widest(\.unackedText)
         let waitWidth = waits.widest { $0 }
-        let nameAndMeterWidth = width - countWidth - 2 - (waitWidth > 0 ? waitWidth + 1 : 0)
+        // One blank column follows the name, and another follows the meter.
+        let gapsWidth = 2
+        let waitWidthWithGap = waitWidth > 0 ? waitWidth + 1 : 0
+        let nameAndMeterWidth = width - countWidth - gapsWidth - waitWidthWithGap
         let minMeterWidth = visibleQueues.contains { $0.prefetch != nil } ? Self.minMeter : 0
         let nameWidth = max(1, min(visibleQueues.widest(\.id.name), nameAndMeterWidth - minMeterWidth))
+        let meterWidth = nameAndMeterWidth - nameWidth
         let names = TextWidth.cutDistinct(
             visibleQueues.map(\.id.name), nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
         for (index, row) in visibleQueues.enumerated() {
             let line = slots[index].area.row
             let role: ThemeRole = row.isStalled ? .warning : .text
             canvas.put(names[index], role, column: 0, row: line, cell: nameWidth, alignsRight: false)
-            if let prefetch = row.prefetch, nameAndMeterWidth - nameWidth >= Self.minMeter {
+            if let prefetch = row.prefetch, meterWidth >= Self.minMeter {
                 let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
                 canvas.putMeter(
                     share, row.isStalled ? .warning : .meter, column: nameWidth + 1, row: line,
-                    width: nameAndMeterWidth - nameWidth)
-            } else if nameAndMeterWidth - nameWidth >= "no prefetch".count {
+                    width: meterWidth)
+            } else if meterWidth >= "no prefetch".count {
                 canvas.put(row.unackedLimit == .unlimited ? "no prefetch" : "", .dim, column: nameWidth + 1, row: line)
             }
-            canvas.put(row.unackedText, role, endingAt: nameAndMeterWidth + 2 + countWidth, row: line)
+            canvas.put(row.unackedText, role, endingAt: nameAndMeterWidth + gapsWidth + countWidth, row: line)
             canvas.put(waits[index], row.isStalled ? .warning : .dim, endingAt: width, row: line)
         }
     }
@@ -100,7 +106,8 @@ struct UnackedBox: BoxView {
         guard row.queue.rate(\.ack) != nil else { return "" }
         guard let now = row.points.last?.time, let lastAckTime = row.points.lastAckTime else { return "" }
         guard now - lastAckTime >= Self.minSilence else { return "" }
-        // If no ack was ever seen, prefer the age of the diagnosed stall, which can predate the start of the console.
+        // If no ack was seen, `lastAckTime` may just be when the queue was first polled. Prefer the age of the
+        // diagnosed stall then, which can predate the start of the console.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
         let hasAcked = row.points.contains { ($0.ack ?? 0) > 0 }
         let age = hasAcked ? nil : stall?.age(at: state.viewedAt)
