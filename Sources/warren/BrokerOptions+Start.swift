@@ -68,11 +68,12 @@ extension BrokerOptions {
     /// management port, in case another broker is running there.
     private func failure(amqpPortTaken error: ListenError, among ports: BrokerPorts) -> Failure {
         let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
+        let defaultManagementPort = 15672
         return Failure(
             """
             \(error). You can:
               use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
-              see what is listening there:  warren http://\(address(15672))
+              see what is listening there:  warren http://\(address(defaultManagementPort))
             """, .unavailable)
     }
 

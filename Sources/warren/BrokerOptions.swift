@@ -152,7 +152,8 @@ struct BrokerOptions: ParsableArguments {
         node.segmentBytes = segmentKiB << 10
         if holdsFewMessages {
             node.quorumLogBytes = Self.smallQuorumLogBytes
-            node.maxIdleBytes = min(Self.smallMaxIdleBytes, node.memoryLimit / 16)
+            let defaultMaxIdleBytes = node.memoryLimit / 16
+            node.maxIdleBytes = min(Self.smallMaxIdleBytes, defaultMaxIdleBytes)
         }
         // The request bodies that the management API holds count towards the node's memory limit.
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
@@ -170,6 +171,7 @@ struct BrokerOptions: ParsableArguments {
 
     /// A message that says who can log in from other machines; nil if they cannot connect.
     func remoteAccessNotice(for user: String?) -> String? {
+        // Without a local address, `isOrigin` tests only for a loopback address.
         let isLoopback = bind == "localhost" || ThisMachine.isOrigin(ofPeer: bind, localAddress: nil)
         if isLoopback { return nil }
         guard let user else {

@@ -205,6 +205,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
                 progress: { if progress.redraws { progress.show($0) } },
                 muting: { state in Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], state) })
         } catch EndpointError.notFound(let what) {
+            // `Check.observe` throws this if the broker lacks the chosen vhost.
             throw Failure("--vhost: \(EndpointError.notFound(what).message)", .usage)
         }
     }

@@ -38,7 +38,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         let remote = try remote.adding(addresses)
         try refuseUnusedOptions(remote)
         // Connecting may run the context's password command, which can hang, so ctrl-c must work meanwhile.
-        if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
+        let remoteTarget = try await ConsoleSession.beforeScreen(isEphemeral: false) { try await remote.target() }
+        if let target = remoteTarget {
             let session = ConsoleSession(broker: try target.broker(display), display: display)
             let outcome = await Result { try await session.run() }
             for endpoint in target.endpoints { await endpoint.shutdown() }
@@ -61,18 +62,19 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
 
     /// Starts a broker in this process, runs the console on it, and stops it again.
     private func runOnEmbeddedBroker(_ remote: EndpointOptions) async throws {
-        var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
+        let isEphemeral = broker.data == nil
+        var settings = try display.settings(label: isEphemeral ? "ephemeral" : nil)
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity
         let log = EventLog.ofConsole()
         defer { log?.finish() }
-        let services = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
+        let services = try await ConsoleSession.beforeScreen(isEphemeral: isEphemeral) {
             try await broker.start(defaultPort: 5672, login: remote.login, tls: broker.tls.load(log), log: log)
         }
         settings.amqpAddress = services.amqpDescription
         if Screen.isAvailable {
             settings.welcome = Welcome(
-                readyLine: services.readyLine, user: remote.login.user, keepsUsers: broker.data != nil)
+                readyLine: services.readyLine, user: remote.login.user, keepsUsers: !isEphemeral)
         }
         let embeddedBroker = ConsoleBroker(
             endpoints: [services.endpoint], settings: settings, interval: display.interval ?? .seconds(1),

@@ -60,7 +60,7 @@ struct ConsoleSession {
         guard Screen.isAvailable, !isEphemeral else { return try await work() }
         let workEnded = DispatchSemaphore(value: 0)
         // Signal masks are per thread, so one extra thread with unblocked signals is enough to receive them.
-        async let isBlockedAgain: Void = withCheckedContinuation { continuation in
+        async let signalsBlockedAgain: Void = withCheckedContinuation { continuation in
             Thread.detachNewThread {
                 Screen.unblockSignals()
                 workEnded.wait()
@@ -70,7 +70,7 @@ struct ConsoleSession {
         }
         let outcome = await Result(work)
         workEnded.signal()
-        await isBlockedAgain
+        await signalsBlockedAgain
         return try outcome.get()
     }
 
@@ -99,7 +99,8 @@ struct ConsoleSession {
                 Screen.unblockSignals()
                 while true { pause() }
             }
-            thread.stackSize = 8 << 20
+            let mebibyte = 1 << 20
+            thread.stackSize = 8 * mebibyte
             thread.start()
         }
     }

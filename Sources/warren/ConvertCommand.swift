@@ -31,6 +31,7 @@ extension MessagesCommand {
         @OptionGroup var options: Consent
 
         func run() async throws {
+            // Any number of further queues may follow the first.
             let operands = try Operands(words, ["QUEUE"], more: words.count, at: options.remote, for: .changing)
             try await operands.remote.withEndpoint { endpoint, target in
                 if !dryRun { try target.checkAllowed(unlock: options.unlock) }

@@ -90,7 +90,8 @@ struct DefinitionsCommand: Subcommand {
                 let request = try await source.request(file: file, vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
                 try await printDifferencesAndWarnings(of: comparison, at: endpoint)
-                if comparison.sentCount > 0 {
+                let hasChangesToSend = comparison.sentCount > 0
+                if hasChangesToSend {
                     guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
                     try await send(comparison, to: endpoint)
                     // Do not compare again if the import changed our own login, because the broker may now refuse it.

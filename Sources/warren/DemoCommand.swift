@@ -144,8 +144,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     private func reportCounts(of workload: DemoWorkload) throws {
         let counts = workload.counts
         Main.standardOutput(
-            "Messages: \(counts.confirmed.grouped) confirmed, \(counts.lost.grouped) lost, \(counts.duplicated.grouped) duplicated"
-        )
+            "Messages: \(counts.confirmed.grouped) confirmed, \(counts.lost.grouped) lost, "
+                + "\(counts.duplicated.grouped) duplicated")
         guard counts.lost == 0 else { throw Failure("confirmed messages were lost", .no) }
     }
 }

@@ -112,6 +112,8 @@ struct DrillCommand: Subcommand {
         /// How long the cleanup after a signal may take. It has to restart crashed nodes, which may take minutes.
         private static let cleanupPatience = Duration.seconds(600)
         private static let reportWidth = 100
+        /// The longest `--duration` in seconds, which is four hours.
+        private static let maxDuration = 14_400.0
 
         private static func drill(_ name: String) throws -> Drill {
             guard let drill = Drill(rawValue: name) else {
@@ -124,8 +126,8 @@ struct DrillCommand: Subcommand {
         func validate() throws {
             try validateNodeCommands()
             try validateBrokerOptions()
-            if !(1...14_400).contains(duration) {
-                throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
+            if !(1...Self.maxDuration).contains(duration) {
+                throw ValidationError("--duration \(duration): use 1 to \(Int(Self.maxDuration)) seconds")
             }
             if !(0.1...10).contains(measure) { throw ValidationError("--measure \(measure): use 0.1 to 10 seconds") }
         }
@@ -167,14 +169,14 @@ struct DrillCommand: Subcommand {
             options.duration = .seconds(duration)
             options.measuring = .seconds(measure)
             options.seed = seed ?? options.seed
-            let (target, endpoints) = try target()
+            let (remoteBroker, endpoints) = try target()
             let scratchCluster = ScratchCluster(options: options)
-            let risk = "nodes may be down, and queues warren.drill.* may be left behind"
+            let cleanupRisk = "nodes may be down, and queues warren.drill.* may be left behind"
             let outcome = await Result {
-                try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
+                try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: cleanupRisk) { [options] in
                     try await runAll(drills) { drill, progress in
-                        guard let target else { return await scratchCluster.run(drill, progress: progress) }
-                        return await drill.run(on: target, options: options, progress: progress)
+                        guard let remoteBroker else { return await scratchCluster.run(drill, progress: progress) }
+                        return await drill.run(on: remoteBroker, options: options, progress: progress)
                     }
                 }
             }
@@ -201,6 +203,7 @@ struct DrillCommand: Subcommand {
             if let crashCommand, let restartCommand {
                 target.control = NodeCommands(crashing: crashCommand, restarting: restartCommand)
             }
+            // Reports give this reason only if `control` is nil.
             target.whyNoCrashes = "give --crash-command and --restart-command"
             return (target, endpoints)
         }
@@ -224,8 +227,8 @@ struct DrillCommand: Subcommand {
             }
         }
 
-        /// Runs the drills in turn with `runDrill`, and prints their progress and reports. Stops after a drill that did
-        /// not finish, because the broker is then in an unknown state.
+        /// Runs the drills in turn with `runDrill`, and prints their progress and reports. Stops after a drill that had
+        /// a problem outside its experiments, because the broker is then in an unknown state.
         private func runAll(
             _ drills: [Drill], _ runDrill: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
         ) async throws -> [DrillReport] {

@@ -42,6 +42,7 @@ enum Main {
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
         guard command != ConsoleCommand.self else { return }
         guard let path = subcommandPath(to: command, below: WarrenCommand.self), !path.isEmpty else { return }
+        // It may be unclear which words name the subcommand, so it is enough if one reading of the line parses.
         let candidates = possibleArguments(without: path)
         var refusal = ""
         for arguments in candidates {
@@ -87,8 +88,8 @@ enum Main {
     }
 
     /// Tunes the allocator for the console, which reads a long list every few seconds and frees the previous one. By
-    /// default the allocator keeps freed memory in one arena per thread, which takes 78 MiB instead of 56 MiB with
-    /// 10,000 queues.
+    /// default the allocator keeps freed memory in one arena per thread. With 10,000 queues, the console then takes
+    /// 78 MiB, compared with 56 MiB after this tuning.
     private static func keepMemorySmall() {
         warren_limit_arenas(2)
         // Keep and reuse blocks up to this size, which covers screen frames and API replies. Requesting their memory

@@ -230,7 +230,8 @@ struct MessagesCommand: Subcommand {
         }
 
         /// Splits the arguments into the broker's addresses and the command's own arguments. Returns the options with
-        /// those addresses added, and the command's arguments; see ``Operands``.
+        /// those addresses added, and the command's arguments; see ``Operands``. `names` names the required arguments,
+        /// and `more` is the number of optional ones.
         func splittingOperands(_ words: [String], _ names: [String], more: Int = 0) throws -> (Options, [String]) {
             let operands = try Operands(words, names, more: more, at: remote, for: .changing)
             var options = self
@@ -283,6 +284,7 @@ struct MessagesCommand: Subcommand {
                 }
                 let tally: MoveTally
                 // `sendBack` reads messages before it asks, so avoid it if the question could not be answered.
+                // `confirmAndMove` then fails at its question, before it has read any.
                 let canConfirm = yes || LoginPrompt.isAvailable
                 if order.target == .origin, canConfirm {
                     tally = try await sendBack(order, by: broker.mover, at: endpoint, heading: heading)
@@ -311,8 +313,8 @@ struct MessagesCommand: Subcommand {
             return try await runUntilSignal {
                 try await carryOut(order, at: endpoint) { report in
                     // Plan again unless `--yes` skipped the question, because the broker may have changed meanwhile.
-                    let plan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
-                    return try await mover.move(plan, at: endpoint, to: destination, report: report)
+                    let currentPlan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
+                    return try await mover.move(currentPlan, at: endpoint, to: destination, report: report)
                 }
             }
         }
@@ -321,10 +323,8 @@ struct MessagesCommand: Subcommand {
         /// for certain. Stopping at `--count` is not a failure.
         private func failIfIncomplete(_ tally: MoveTally, of order: MoveOrder) throws {
             if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
-            let fallsShortOfCount = tally.moved < order.count || tally.unsure > 0
-            if !tally.isComplete, fallsShortOfCount {
-                throw Failure("not all messages were moved", .no)
-            }
+            let reachedCountForCertain = tally.moved >= order.count && tally.unsure == 0
+            guard tally.isComplete || reachedCountForCertain else { throw Failure("not all messages were moved", .no) }
         }
 
         /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
@@ -355,7 +355,8 @@ struct MessagesCommand: Subcommand {
         {
             var order = order
             var printedWarnings: [String] = []
-            let readingPlan = try await MovePlan.read(order.look, at: endpoint)
+            let readingOrder = order.look
+            let readingPlan = try await MovePlan.read(readingOrder, at: endpoint)
             let requeueMayDropMessages = readingPlan.isHarmedByReturn
             if requeueMayDropMessages {
                 // Limit the move to the messages that are ready now, so that the confirmation covers all of them.
@@ -368,10 +369,11 @@ struct MessagesCommand: Subcommand {
                     return refusal
                 }
                 try await confirm(plan, withWarningsOf: readingPlan, heading: heading)
-                // The user has confirmed without seeing the origins, and is not asked again.
+                // The user has confirmed without reviewing where each message goes, and is not asked again.
                 order.isReviewed = false
                 printedWarnings = MoveNotice(plan).warnings
             } else if !MoveNotice(readingPlan).warnings.isEmpty {
+                // Confirm only the reading now. The move gets its own question once the origins are known.
                 try await confirm(readingPlan, heading: heading)
             }
             return try await runUntilSignal { [order, printedWarnings] in
@@ -397,7 +399,8 @@ struct MessagesCommand: Subcommand {
             _ order: MoveOrder, after printedWarnings: [String], by mover: MessageMover, at endpoint: RemoteEndpoint,
             heading: String
         ) async throws -> MoveTally {
-            let reading = ReadOrder.queue(order.from, count: order.look.count, safetyCopies: order.safetyCopies)
+            let countToRead = order.look.count
+            let reading = ReadOrder.queue(order.from, count: countToRead, safetyCopies: order.safetyCopies)
             let source = try await mover.begin(reading, at: endpoint)
             let result = await Result {
                 let heldMessages = try await readAllMessages(from: source)

@@ -144,9 +144,11 @@ struct QueuesCommand: Subcommand {
         ///   - asksAlways: Whether even a harmless change needs confirmation.
         ///   - plan: Plans the change to one queue.
         func run(on words: [String], asksAlways: Bool, _ plan: @escaping Planning) async throws {
-            let operands = try Operands(words, ["QUEUE"], more: words.count, at: remote, for: .changing)
+            let anyNumberOfQueues = words.count
+            let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
             try await operands.remote.withEndpoint { _, target in
-                var broker = try target.broker(DisplayOptions.parse([]))
+                let defaultDisplay = try DisplayOptions.parse([])
+                var broker = try target.broker(defaultDisplay)
                 if !dryRun {
                     try target.checkAllowed(unlock: unlock)
                     // The changes run through a console without a screen, which must not refuse them as locked.
@@ -161,16 +163,17 @@ struct QueuesCommand: Subcommand {
         }
 
         private func planAndCarryOut(
-            for queues: [QueueID], on broker: ConsoleBroker, asksAlways: Bool, _ plan: Planning
+            for queues: [QueueID], on broker: ConsoleBroker, asksAlways: Bool, _ makePlan: Planning
         ) async throws {
             let console = UnattendedConsole(
                 broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
             defer { console.close() }
             do {
                 var plans: [UnattendedConsole.Plan] = []
-                for queue in queues { plans.append(try await plan(console, queue)) }
+                for queue in queues { plans.append(try await makePlan(console, queue)) }
                 try await confirm(plans, of: queues, on: broker.endpoints[0].address, asksAlways: asksAlways)
-                for plan in plans where !dryRun {
+                if dryRun { return }
+                for plan in plans {
                     Main.standardOutput(try await console.carryOut(plan).visible)
                 }
             } catch let refusal as UnattendedConsole.Refusal {
@@ -178,8 +181,8 @@ struct QueuesCommand: Subcommand {
             }
         }
 
-        /// Prints the plans and asks for confirmation. Harmless plans are skipped, except in a dry run or with
-        /// `asksAlways`. A queue whose name must be typed gets a separate question, and the others share a final one.
+        /// Prints the plans and asks for confirmation. A harmless plan is accepted silently, except in a dry run or
+        /// with `asksAlways`. A queue whose name must be typed gets its own question, and the others share a final one.
         private func confirm(
             _ plans: [UnattendedConsole.Plan], of queues: [QueueID], on address: String, asksAlways: Bool
         ) async throws {

@@ -22,13 +22,14 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
             \(EndpointOptions.defaultAddressHelp) With --probe it changes the broker, so it requires an address.
             """)
     static let helpPage = HelpPage(examples: ["warren record night.jsonl.gz localhost": "record until ctrl-c"])
+    private static let bytesPerMegabyte = 1_000_000
 
     @Argument(help: "The file to create; - is standard output.", completion: .file()) var file: String
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
     @Option(help: ArgumentHelp("Stop when the file reaches this size.", valueName: "MB"))
-    var limit = RecordingWriter.defaultLimit / 1_000_000
+    var limit = RecordingWriter.defaultLimit / RecordCommand.bytesPerMegabyte
 
     @Flag(help: "Measure confirms through each node, with small quorum queues of its own.")
     var probe = false
@@ -50,7 +51,7 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
                     throw Failure("--probe declares queues and publishes, but \(error)", .notPermitted)
                 }
             }
-            let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
+            let writer = try RecordingWriter.create(file, limit: limit * Self.bytesPerMegabyte)
             do {
                 try await StopSignals.run(
                     cleaningUpWithin: StopSignals.cleanupTime, else: "the probe's queues stay for 5 minutes"
@@ -60,6 +61,7 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
             } catch is Interrupted {
                 // A signal is the usual end of a recording.
             } catch EndpointError.notFound(let what) where target.vhost != nil {
+                // The writer throws `notFound` if the vhost does not exist.
                 throw Failure("--vhost: \(EndpointError.notFound(what).message)", .usage)
             } catch let error as RecordingError {
                 throw Failure(error.description, .ioError)

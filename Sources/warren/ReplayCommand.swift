@@ -31,6 +31,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     }
 
     func run() async throws {
+        // A screen is available only if standard input is the terminal, which cannot supply a recording.
         if file == StandardStream.name, Screen.isAvailable {
             throw Failure("standard input is the terminal; name a file, or send a recording through a pipe", .usage)
         }

@@ -68,7 +68,8 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
 
     func run() async throws {
         if panel == .contexts {
-            let snapshot = try await snapshotOfAllContexts(DisplayOptions.parse([]))
+            let defaultDisplay = try DisplayOptions.parse([])
+            let snapshot = try await snapshotOfAllContexts(defaultDisplay)
             return print(try formatted(snapshot))
         }
         // As text, a list is printed as a plain table, unless `--size` asks for it as it appears on the screen.
@@ -108,13 +109,13 @@ extension EndpointOptions {
         of panel: PanelID, size: Size = ConsoleSession.snapshotSize, diagnoses: Bool = false, withAllPages: Bool
     ) async throws -> Snapshot {
         try await withTarget { target in
-            let display = try DisplayOptions.parse([])
-            var settings = try display.settings()
+            let defaultDisplay = try DisplayOptions.parse([])
+            var settings = try defaultDisplay.settings()
             settings.context = target.context.map(ContextLabel.init)
             settings.queues.vhost = target.vhost
             settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
             let session = ConsoleSession(
-                broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
+                broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: defaultDisplay)
             let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)
             guard withAllPages else { return snapshot }
             // Read the other pages from the endpoint that supplied the first one.

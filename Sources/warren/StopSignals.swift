@@ -68,6 +68,7 @@ final class StopSignals: @unchecked Sendable {
     private func limitCleanup(to patience: Duration, afterSignal number: Int32, risk: String) {
         @Sendable func giveUp() {
             Main.standardError("warren: the cleanup was cut short: \(risk)")
+            // By the convention of shells, this status means that the signal has ended the program.
             exit(128 + number)
         }
         Task {
@@ -76,6 +77,7 @@ final class StopSignals: @unchecked Sendable {
             while let nextSignal = await wait() { if nextSignal == SIGINT { giveUp() } }
         }
         Task {
+            // A quick cleanup ends without a message. `patience` counts from the message.
             try await Task.sleep(for: .seconds(1))
             Main.standardError("warren: cleaning up; if you press ctrl-c again, \(risk)")
             try await Task.sleep(for: patience)

@@ -229,10 +229,12 @@ package final class ClientChannel: @unchecked Sendable {
     @inline(__always)
     private func receiveHeader(_ payload: UnsafeRawBufferPointer) {
         // A content header starts with the class and the weight (2 bytes each), and the body size (8 bytes).
-        guard payload.count >= 12, content != nil else { return }
+        let bodySizeOffset = 4
+        let bodySizeEnd = bodySizeOffset + 8
+        guard payload.count >= bodySizeEnd, content != nil else { return }
         header.removeAll(keepingCapacity: true)
         header.append(contentsOf: payload)
-        let size = UInt64(bigEndian: payload.loadUnaligned(fromByteOffset: 4, as: UInt64.self))
+        let size = UInt64(bigEndian: payload.loadUnaligned(fromByteOffset: bodySizeOffset, as: UInt64.self))
         content?.bodySize = size
         if size == 0 { deliver(UnsafeRawBufferPointer(start: nil, count: 0)) }
     }
@@ -284,7 +286,7 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveReturn(_ payload: UnsafeRawBufferPointer) {
         var reader = WireReader(payload)
         do throws(WireError) {
-            // Skip the class, the method and the reply code, and then the reply text.
+            // Skip the class, the method and the reply code (2 bytes each), and then the reply text.
             _ = try reader.readBytes(6)
             _ = try reader.readShortBytes()
             content = PartialContent(isReturn: true)
@@ -341,6 +343,7 @@ package final class ClientChannel: @unchecked Sendable {
     /// oldest pending call.
     private func receive(_ method: Method) {
         switch method {
+        // The last argument of `onConfirm` tells an ack from a nack.
         case .basicAck(let ack): onConfirm?(ack.deliveryTag, ack.multiple, true)
         case .basicNack(let nack): onConfirm?(nack.deliveryTag, nack.multiple, false)
         case .channelClose(let close):

@@ -67,14 +67,16 @@ package final class ClientConnection: Sendable {
 
     /// A bootstrap with the socket options of a client connection.
     private static func bootstrap(on loop: any EventLoop) -> ClientBootstrap {
-        ClientBootstrap(group: loop)
+        let kibibyte = 1_024
+        let readBuffers = AdaptiveRecvByteBufferAllocator(
+            minimum: kibibyte, initial: 16 * kibibyte, maximum: 128 * kibibyte)
+        return ClientBootstrap(group: loop)
             .connectTimeout(connectTimeout)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.maxMessagesPerRead, value: 4)
-            .channelOption(
-                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 1024, initial: 16_384, maximum: 131_072)
-            )
-            .channelOption(.writeBufferWaterMark, value: .init(low: 262_144, high: 1_048_576))
+            .channelOption(.recvAllocator, value: readBuffers)
+            // The channel stops being writable above `high` unsent bytes, and is writable again below `low`.
+            .channelOption(.writeBufferWaterMark, value: .init(low: 256 * kibibyte, high: 1_024 * kibibyte))
     }
 
     /// Builds the pipeline: the proxy's tunnel and TLS if they are used, and then AMQP.

@@ -61,7 +61,8 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     /// Succeeds with the broker's properties when the connection is open, and fails if the connection ends before that.
     var opened: EventLoopFuture<FieldTable> { openPromise.futureResult }
 
-    /// Registers a channel under the lowest free number. The caller must still send `channel.open`.
+    /// Registers a channel under the lowest free number. If none is free, it replaces the channel with the highest
+    /// number. The caller must still send `channel.open`.
     func makeChannel() -> ClientChannel {
         eventLoop.assertInEventLoop()
         let number = (1...UInt16.max).first { channels[$0] == nil } ?? .max
@@ -133,13 +134,13 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     /// two intervals (AMQP 0-9-1 §4.2.7), because the sockets of a frozen broker stay open.
     private func checkHeartbeats(halfInterval: TimeAmount) {
         let now = NIODeadline.now()
+        let interval = halfInterval * 2
         // If this event loop was stalled or is not reading, the broker may have sent bytes that are still unread. So
         // restart the timeout.
-        let wasStalled = now - checkedAt > halfInterval * 2
+        let wasStalled = now - checkedAt > interval
         if wasStalled || !isReading { heardAt = now }
         checkedAt = now
-        // The broker may be silent for two heartbeat intervals, which is four half intervals.
-        if now - heardAt > halfInterval * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
+        if now - heardAt > interval * 2 { return end(.unreachable("\(uri): missed heartbeats")) }
         if !hasSent {
             outbound.writeHeartbeat()
             flush()

@@ -43,7 +43,7 @@ package struct ContextFile: Sendable {
     /// The maximum number of contexts. The context list polls all of them at once, each over its own connections.
     private static let maxContexts = 200
 
-    private static let fields = [
+    private static let contextFields = [
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
@@ -105,7 +105,7 @@ package struct ContextFile: Sendable {
             }
             let reader = ContextReader(
                 yaml: yaml, path: "contexts." + field.name,
-                given: try yaml.fields(of: field.value, at: "contexts." + field.name, allowed: fields),
+                given: try yaml.fields(of: field.value, at: "contexts." + field.name, allowed: contextFields),
                 home: home, folder: file.deletingLastPathComponent())
             contexts.append(try reader.context(named: field.name, node: field.key, mode: mode))
         }

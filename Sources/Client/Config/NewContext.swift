@@ -85,8 +85,9 @@ package struct NewContext: Hashable, Sendable {
         let sections = root.map(Array.init) ?? []
         // The parser counts lines and columns from 1.
         let margin = (sections.first?.key.mark?.column ?? 1) - 1
+        let defaultIndent = margin + 2
         guard let contextsIndex = sections.firstIndex(where: { $0.key.string == "contexts" }) else {
-            fileLines += [String(repeating: " ", count: margin) + "contexts:"] + lines(indent: margin + 2)
+            fileLines += [String(repeating: " ", count: margin) + "contexts:"] + lines(indent: defaultIndent)
             return fileLines.joined(separator: newline) + newline
         }
         let contextsNode = sections[contextsIndex].value
@@ -97,25 +98,26 @@ package struct NewContext: Hashable, Sendable {
             let nextSectionLine = nextSection?.key.mark.map { $0.line - 1 }
             let insertionIndex = Self.endOfSection(before: nextSectionLine, in: fileLines, margin: margin)
             let existingIndent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 }
-            let indent = existingIndent ?? margin + 2
-            fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
+            let indent = existingIndent ?? defaultIndent
+            let spacesPerLevel = max(1, indent - margin)
+            fileLines.insert(contentsOf: lines(indent: indent, step: spacesPerLevel), at: insertionIndex)
         }
         return fileLines.joined(separator: newline) + newline
     }
 
     /// Inserts this context if the contexts are written as a flow mapping, in braces. Returns whether they are.
     private func insertIntoBraces(of contextsNode: Node, in fileLines: inout [String]) -> Bool {
-        guard let mapping = contextsNode.mapping, let mark = contextsNode.mark,
-            fileLines.indices.contains(mark.line - 1)
-        else { return false }
-        let line = fileLines[mark.line - 1].unicodeScalars
+        guard let mapping = contextsNode.mapping, let mark = contextsNode.mark else { return false }
         // The parser counts lines and columns from 1.
+        let lineIndex = mark.line - 1
+        guard fileLines.indices.contains(lineIndex) else { return false }
+        let line = fileLines[lineIndex].unicodeScalars
         guard line.dropFirst(mark.column - 1).first == "{" else { return false }
         let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
         let separator = mapping.isEmpty ? "" : ", "
         let throughBrace = String(line.prefix(mark.column))
         let afterBrace = String(line.dropFirst(mark.column))
-        fileLines[mark.line - 1] = throughBrace + entry + separator + afterBrace
+        fileLines[lineIndex] = throughBrace + entry + separator + afterBrace
         return true
     }
 

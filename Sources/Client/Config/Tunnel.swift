@@ -135,6 +135,7 @@ package final class Tunnel: Sendable {
                 currentProcess.withLock { $0 = process }
                 return process
             }
+            // Give up at the deadline, or if the task is cancelled during the pause.
             guard .now < deadline, (try? await Task.sleep(for: Self.portCheckInterval)) != nil else {
                 process.kill()
                 throw Failure(
@@ -186,7 +187,9 @@ private final class TunnelProcess: Sendable {
     /// environment.
     static func command(for context: Context) -> UserCommand {
         let words = UserCommand.program(for: context.tunnelCommand)
-        var command = UserCommand(words: ["/bin/sh", "-c", script, "warren-tunnel"] + words, limit: .zero)
+        let scriptName = "warren-tunnel"
+        // The time limit is unused, because only the command's `configuration` is launched.
+        var command = UserCommand(words: ["/bin/sh", "-c", script, scriptName] + words, limit: .zero)
         for name in context.secretVariables { command.variables.updateValue(nil, forKey: name) }
         return command
     }
@@ -272,7 +275,8 @@ private final class TunnelProcess: Sendable {
         let runningGroups = groups.withLock { $0 }
         for group in runningGroups { Foundation.kill(-group, SIGTERM) }
         let deadline = ContinuousClock.now + exitTimeout
-        while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(5000) }
+        let pollMicroseconds: UInt32 = 5000
+        while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(pollMicroseconds) }
         for group in groups.withLock({ $0 }) { Foundation.kill(-group, SIGKILL) }
     }
 }

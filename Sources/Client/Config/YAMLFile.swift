@@ -54,6 +54,7 @@ package struct YAMLFile {
     /// The directory of the user's configuration: `$XDG_CONFIG_HOME/warren`, by default `~/.config/warren`
     /// (https://specifications.freedesktop.org/basedir-spec/latest/); `nil` if there is no home directory.
     package static func folder(_ environment: [String: String]) -> URL? {
+        // The specification says that a relative path must be ignored.
         let config = environment["XDG_CONFIG_HOME"].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
         let home = environment["HOME"].map { URL(filePath: $0).appending(path: ".config") }
         return (config ?? home)?.appending(path: "warren")

@@ -41,6 +41,7 @@ package actor BearerToken {
     package func value() async throws(EndpointError) -> String {
         if let lastFetch {
             let isDue = now() >= lastFetch.dueAt
+            // If the clock has been set back, the time since the fetch is negative and does not prolong the pause.
             let wasJustFetched = (0..<Self.shortestPause).contains(now() - lastFetch.at)
             if !isDue || wasJustFetched { return try lastFetch.result.get() }
         }

@@ -79,15 +79,15 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         // The pool gives up waiting for a free connection after the connect timeout. Queue the request again, because
         // its own timeout is longer.
         if clientError == .getConnectionFromPoolTimeout { return send() }
-        // The pool also reports `connectTimeout` if it stops waiting while a connection attempt is still running. That
-        // hides the attempt's real error, which one retry reveals. This is the case only if the request has waited for
-        // the whole connect timeout. An earlier `connectTimeout` is the real error of another request's attempt.
-        let isPoolTimeout =
+        // A `connectTimeout` after the full wait may only mean that the pool gave up while a connection attempt was
+        // still running. One retry then reveals that attempt's real error. A `connectTimeout` that comes sooner is
+        // already the real error, of another request's attempt.
+        let mayHideRealError =
             clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
         // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). Only a GET is
         // retried, because the broker may already have carried out any other request.
         let isUnanswered = request.method == .GET && reply == nil && Self.isClose(error)
-        if !wasRetried, isPoolTimeout || isUnanswered {
+        if !wasRetried, mayHideRealError || isUnanswered {
             wasRetried = true
             return send()
         }

@@ -26,6 +26,7 @@ extension HTTPTransport {
             let lacksVhostAccess = reason.hasSuffix("virtual host")
             return .forbidden(request.resource, tagNeeded: lacksVhostAccess ? nil : request.tagNeeded)
         case 404: return .notFound(request.resource)
+        // Bad Request, Method Not Allowed, Conflict, Precondition Failed, Misdirected Request, Unprocessable Content.
         case 400, 405, 409, 412, 421, 422:
             let what = [request.doing, request.resource].compactMap { $0 }.joined(separator: " ")
             return .refused(what, reason: reason)
@@ -104,9 +105,11 @@ extension HTTPTransport {
     }
 
     private static func reason(of error: NIOConnectionError) -> String {
+        // If no connection was even attempted, the host name did not resolve to any address.
         guard let first = error.connectionErrors.first?.error else { return "the host name is not known" }
         switch first {
         case let error as IOError: return reason(of: error)
+        // NIO reports a connection attempt that has timed out as a `ChannelError`.
         case is ChannelError: return "no answer in time"
         default: return "no connection"
         }

@@ -160,6 +160,7 @@ final class HTTPTransport: Sendable {
         let sentToken = try await token.value()
         // Send the token in the `Authorization` header, with the scheme "Bearer" (RFC 6750 §2.1).
         let reply = try await exchange(request, "Bearer " + sentToken)
+        // RabbitMQ also answers 401 if the user lacks a tag or a permission, so the status alone does not tell.
         let isTokenRefused = reply.status == 401 && failure(of: request, reply) == .unauthorized(address)
         guard isTokenRefused, let newToken = try await token.replacing(sentToken) else { return reply }
         return try await exchange(request, "Bearer " + newToken)

@@ -98,7 +98,7 @@ struct GetBody: Encodable {
 
 extension AckMode {
     /// The broker's name for this mode. LavinMQ (1.0 to 2.9) does not know "ack_requeue_true" and rejects such messages
-    /// without requeueing them, so reading them would delete them.
+    /// without requeueing them, so reading them would delete them. Its name for "ack_requeue_false" is "get".
     func word(for product: EndpointCapabilities.Product) -> String {
         switch (product, self) {
         case (.lavinMQ, .requeue): AckMode.rejectRequeue.rawValue
@@ -161,6 +161,7 @@ enum RemoteList<Item: Decodable & Sendable>: Decodable {
     func replacingItems<Other>(by others: [Other]) -> RemoteList<Other> {
         guard case .page(let page) = self else { return .whole(others) }
         var other = page.replacingItems(by: others)
+        // The new page has worked out its page count from the changed totals, so put the original one back.
         other.pageCount = page.pageCount
         return .page(other)
     }

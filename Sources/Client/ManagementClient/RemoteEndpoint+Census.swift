@@ -121,6 +121,7 @@ extension RemoteEndpoint: QueueCounting {
             }
         // The metrics cover all vhosts, so those in which the user has no permission must be filtered out. A user with
         // the `monitoring` tag sees such vhosts too, and `vhosts()` can identify them only if all fit on one page.
+        // An administrator may see the queues of every vhost, so nothing has to be filtered out.
         if allVhosts.count > EndpointCapabilities.largestPage, let user = capabilities.user, user.has(.monitoring),
             !user.has(.administrator)
         {
@@ -140,7 +141,8 @@ extension RemoteEndpoint: QueueCounting {
         on product: EndpointCapabilities.Product
     ) async -> Result<QueueCounts, MetricsScraper.Failure> {
         do throws(MetricsScraper.Failure) {
-            let usesManagementPort = product == .lavinMQ && scraper.addresses.named.isEmpty
+            let hasConfiguredAddresses = !scraper.addresses.named.isEmpty
+            let usesManagementPort = product == .lavinMQ && !hasConfiguredAddresses
             guard usesManagementPort else {
                 return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
             }

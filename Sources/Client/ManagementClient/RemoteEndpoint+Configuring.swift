@@ -12,8 +12,8 @@ extension RemoteEndpoint: Configuring {
         // This request is made only to throw `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
         var allSettings: [Setting] = []
-        // The list of users also contains their limits, so request it only once if both kinds are wanted.
         for kind in Setting.Kind.allCases where kinds.contains(kind) {
+            // The list of users also contains their limits, so request it only once if both kinds are wanted.
             if kind == .userLimit, kinds.contains(.user) { continue }
             allSettings += try await everySetting(kind)
         }
@@ -64,7 +64,7 @@ extension RemoteEndpoint: Configuring {
         try await get("/api/vhosts/\(vhost.percentEncoded)", "vhost '\(vhost)'", tag: "administrator")
     }
 
-    /// Stores settings one by one. The user who declares a vhost gets all permissions in it.
+    /// Stores settings one by one. If this creates a vhost, the broker gives the logged-in user all permissions in it.
     package func set(_ settings: [Setting]) async throws(EndpointError) {
         for setting in settings {
             var id = setting.id
@@ -104,8 +104,9 @@ extension RemoteEndpoint: Configuring {
             switch id.kind {
             // Reset the metadata instead of sending DELETE, which would delete the vhost itself.
             case .vhost:
-                let currentMetadata = try await metadata(of: id.vhost)
-                try await set([.vhost(VhostMetadata(name: currentMetadata.name))])
+                // Reading the vhost first throws if it does not exist. The reset would otherwise create it.
+                let existingVhost = try await metadata(of: id.vhost)
+                try await set([.vhost(VhostMetadata(name: existingVhost.name))])
             case .tracing:
                 let body = VhostBody(try await metadata(of: id.vhost), tracing: false)
                 try await change(.PUT, id.path, id.description, body: body)
@@ -189,6 +190,7 @@ extension RemoteEndpoint: Configuring {
                     method: method, path: path, resource: resource, tagNeeded: tag, body: try HTTPTransport.encode(body)
                 ))
         } catch .refused(let resource, let reason) {
+            // RabbitMQ escapes HTML characters in the reason for a refusal.
             throw .refused(resource, reason: Self.withoutPasswords(reason).unescapingHTML)
         } catch .server(let status, let reason) {
             throw .server(status: status, reason: Self.withoutPasswords(reason))

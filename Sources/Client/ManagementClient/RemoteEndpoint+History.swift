@@ -24,7 +24,7 @@ extension RemoteEndpoint: HistoryKeeping {
         let isQueueHourChart = if case .queueHour = subject { true } else { false }
         let needsWholeHour = subject == .overview || isQueueHourChart
         guard needsWholeHour else {
-            return try await read(span: 65, step: 5)
+            return try await read(span: KeptSample.minuteSpan, step: 5)
         }
         // By default RabbitMQ keeps a sample every 5 s for ten minutes, and one a minute for an hour
         // (https://www.rabbitmq.com/docs/management#sample-retention). Even for a span of 605 s, RabbitMQ 4.3 uses
@@ -39,6 +39,8 @@ extension RemoteEndpoint: HistoryKeeping {
 extension KeptSample {
     private typealias TimedSeries = (figure: Figure, samples: [(time: Double, value: Double)])
 
+    /// The span of a one-minute chart, in seconds: 13 steps of 5 s, for the samples that are from 0 to 60 s old.
+    static let minuteSpan = 65
     /// The seconds between the values in a log of LavinMQ.
     private static let logStep = 5
 
@@ -48,7 +50,7 @@ extension KeptSample {
     /// RabbitMQ sends `samples` of gauges and counters, newest first, with timestamps from its own clock. That clock
     /// may differ from the local one, so the newest sample counts as now. LavinMQ sends a `log` of gauges and rates,
     /// oldest first, without timestamps.
-    static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
+    static func all(in answer: JSONValue, span: Int = KeptSample.minuteSpan, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
         var reportedSeries: [TimedSeries] = []
         var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
@@ -86,7 +88,7 @@ extension KeptSample {
     /// Stores each timed sample under its age, which is counted in steps.
     private static func storeByAge(_ timedSeries: [TimedSeries], in figuresByAge: inout [[Figure: Double]], step: Int) {
         // Each series begins with its newest sample, but for a queue's gauges that one may be dated in the future. So
-        // "now" is the time of the newest sample in the series that ends earliest.
+        // take the time of each series' newest sample, and treat the earliest of those as now.
         let now = timedSeries.compactMap { $0.samples.first?.time }.min() ?? 0
         for (figure, samples) in timedSeries {
             for (time, value) in samples {

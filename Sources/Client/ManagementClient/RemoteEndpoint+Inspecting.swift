@@ -27,7 +27,7 @@ extension RemoteEndpoint {
     }
 
     /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
-    /// - Throws: `forbidden` without the tag monitoring.
+    /// - Throws: `forbidden`, which names that tag, if the broker refuses the list altogether.
     package func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
         let page: Page<ConnectionInfo> = try await list(
             "/api/connections", request, what: "the list of connections", name: \.name, vhost: \.vhost,
@@ -141,13 +141,14 @@ extension RemoteEndpoint {
         // `/api/vhosts/VHOST/KIND`.
         var scopedPath = path
         if let vhost = request.vhost {
+            let kind = path.dropFirst("/api/".count)
             scopedPath =
-                path == "/api/exchanges"
-                ? "\(path)/\(vhost.percentEncoded)"
-                : "/api/vhosts/\(vhost.percentEncoded)\(path.dropFirst("/api".count))"
+                kind == "exchanges"
+                ? "/api/exchanges/\(vhost.percentEncoded)" : "/api/vhosts/\(vhost.percentEncoded)/\(kind)"
         }
-        let list: RemoteList<Item> = try await getList(
-            scopedPath + request.query, Self.title(ofVhost: request.vhost) ?? what, tag: tag)
+        // A request for one vhost usually fails because of that vhost, so the error names it instead of the list.
+        let nameInErrors = Self.title(ofVhost: request.vhost) ?? what
+        let list: RemoteList<Item> = try await getList(scopedPath + request.query, nameInErrors, tag: tag)
         switch list {
         case .page(let page): return page
         case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)

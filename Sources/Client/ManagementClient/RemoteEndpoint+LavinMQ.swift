@@ -17,7 +17,9 @@ extension RemoteEndpoint {
     /// On LavinMQ, moves the count of returned messages to the count of dropped ones, so that a loss never looks
     /// harmless. LavinMQ counts every unroutable message as returned, although it returns only the mandatory ones.
     func countReturnsAsDrops(in stats: inout MessageStats) {
-        guard lavinMQOverview != nil, stats.dropUnroutable == nil else { return }
+        let isLavinMQ = lavinMQOverview != nil
+        let alreadyCountsDrops = stats.dropUnroutable != nil
+        guard isLavinMQ, !alreadyCountsDrops else { return }
         stats.dropUnroutable = stats.returnUnroutable
         stats.returnUnroutable = nil
     }

@@ -81,6 +81,7 @@ struct CertificateCheck: Decodable {
 
     /// Parses a UTC time such as "2027-01-04 6:53:14" into seconds since 1970. RabbitMQ does not pad the hour.
     private static func time(_ text: String) -> Double? {
+        // A number that does not fit into `Int16` is dropped, so that the calendar never gets a huge value.
         let numbers = text.split { !$0.isNumber }.compactMap { Int16($0) }.map(Int.init)
         guard numbers.count == 6 else { return nil }
         let parts = DateComponents(

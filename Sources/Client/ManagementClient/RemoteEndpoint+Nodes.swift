@@ -54,7 +54,7 @@ extension RemoteEndpoint: NodeAsking {
     }
 
     /// Lists the quorum queues in the Prometheus family `ra_metrics`. The metrics are read from the configured
-    /// addresses, or else from the default Prometheus port on the endpoint's host.
+    /// addresses, or else from the default Prometheus port on the endpoint's host. A list that is not empty is cached.
     package func quorumQueues() async -> [QueueID] {
         if let cachedQueues = links.quorumQueues.withLock({ $0 }) { return cachedQueues }
         let queues = await scraper.quorumQueues()

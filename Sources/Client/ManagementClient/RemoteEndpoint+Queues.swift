@@ -10,9 +10,8 @@ extension RemoteEndpoint {
     /// its leader (seen on 3.10.8, 4.0.5 and 4.3.6). The page is then unsorted (``Page/isUnsorted``).
     package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let capabilities = try await capabilities()
-        guard request.withStatistics, capabilities.listsWithoutStatistics else {
-            return try await queues(request, capabilities)
-        }
+        let canFallBackToCounts = request.withStatistics && capabilities.listsWithoutStatistics
+        guard canFallBackToCounts else { return try await queues(request, capabilities) }
         return try await readWithFallback(.queues) { withStatistics throws(EndpointError) in
             if withStatistics, !areStatisticsOff { return try await queues(request, capabilities) }
             // The statistics are off or failing. Request only the message counts, and add the settings that such a page
@@ -52,6 +51,7 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) -> Page<QueueInfo> {
         var request = request
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
+        // By default, RabbitMQ's name filter ignores the case of ASCII letters only.
         if capabilities.product == .rabbitMQ { request = request.withUnicodeFilter }
         if capabilities.product == .warren, request.usesRegex {
             // Warren's API matches regular expressions against bytes, not characters, so fetch the whole list and

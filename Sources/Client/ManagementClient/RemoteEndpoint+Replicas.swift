@@ -14,16 +14,16 @@ extension RemoteEndpoint: ReplicaInspecting {
     }
 
     package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
-        try await change(.POST, vhost, queue, "/replicas/add", node)
+        try await changeMember(.POST, "/replicas/add", vhost: vhost, queue: queue, node: node)
     }
 
     package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
-        try await change(.DELETE, vhost, queue, "/replicas/delete", node)
+        try await changeMember(.DELETE, "/replicas/delete", vhost: vhost, queue: queue, node: node)
     }
 
     /// Makes the member on `node` the leader of a quorum queue. Only Warren supports this request.
     package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
-        try await change(.PUT, vhost, queue, "/leader", node)
+        try await changeMember(.PUT, "/leader", vhost: vhost, queue: queue, node: node)
     }
 
     /// Spreads the leaders of quorum queues evenly over the nodes. RabbitMQ continues the work after this call has
@@ -37,8 +37,8 @@ extension RemoteEndpoint: ReplicaInspecting {
     }
 
     /// Sends a request about the member on `node` to the quorum queue's path plus `pathSuffix`.
-    private func change(
-        _ method: HTTPMethod, _ vhost: String, _ queue: String, _ pathSuffix: String, _ node: String
+    private func changeMember(
+        _ method: HTTPMethod, _ pathSuffix: String, vhost: String, queue: String, node: String
     ) async throws(EndpointError) {
         try await send(
             HTTPTransport.Request(

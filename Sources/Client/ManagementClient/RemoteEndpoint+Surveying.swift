@@ -27,9 +27,10 @@ extension RemoteEndpoint: Surveying {
         queue: QueueInfo, past: KeptCounters
     )] {
         let filter = Self.nameFilter(matching: ids)
-        // The filter also matches queues with the same names in other vhosts. There may be hundreds of those, so limit
-        // the page size.
-        let pageSize = min(2 * ids.count, EndpointCapabilities.largestPage)
+        // The filter also matches queues with the same names in other vhosts. There may be hundreds of those, so the
+        // page has room for only some of them.
+        let roomForNamesakes = ids.count
+        let pageSize = min(ids.count + roomForNamesakes, EndpointCapabilities.largestPage)
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
         let page: Page<QueueWithSamples> = try await get(
             "/api/queues" + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
@@ -41,11 +42,13 @@ extension RemoteEndpoint: Surveying {
     private static func nameFilter(matching ids: [QueueID]) -> String {
         var remainingBytes = Self.maxFilterLength
         let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
-        let names = patterns.prefix { name in
-            remainingBytes -= "\(name)|".percentEncoded.utf8.count
-            return remainingBytes >= 0
+        var fittingPatterns: [String] = []
+        for pattern in patterns {
+            remainingBytes -= "\(pattern)|".percentEncoded.utf8.count
+            guard remainingBytes >= 0 else { break }
+            fittingPatterns.append(pattern)
         }
-        return "^(\(names.joined(separator: "|")))$".percentEncoded
+        return "^(\(fittingPatterns.joined(separator: "|")))$".percentEncoded
     }
 
     /// A regular expression that matches a name, and possibly others. Every byte except an ASCII letter or digit

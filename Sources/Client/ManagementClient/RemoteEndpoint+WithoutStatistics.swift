@@ -80,6 +80,7 @@ extension RemoteEndpoint {
         }
         // A queue that has settings but is missing from the complete list is on a node that is down.
         if isCompleteList { queues += settings.values.filter { !pageIDs.contains($0.id) }.sorted { $0.id < $1.id } }
+        // `replacingItems` does not carry this flag over.
         let isUnsorted = page.isUnsorted
         page = page.replacingItems(by: queues)
         page.isUnsorted = isUnsorted

@@ -256,8 +256,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `notBegun` if the broker would apply the request to the wrong object, or the transport's error.
     func perform(_ request: HTTPTransport.Request) async throws(EndpointError) -> HTTPTransport.Reply {
         if let problem = try await addressingProblem(of: request) {
-            throw .notBegun(
-                [request.doing ?? "the request for", request.resource].joined(separator: " "), reason: problem)
+            let action = request.doing ?? "the request for"
+            throw .notBegun("\(action) \(request.resource)", reason: problem)
         }
         do throws(EndpointError) {
             let reply = try await transport.perform(request)

@@ -31,8 +31,9 @@ package struct ShovelMover: MessageMoving {
     package func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        guard case .queue(let target) = order.target, order.source == .queue, !order.holdsMessages else {
-            // A shovel that publishes to an exchange would drop unroutable messages.
+        // A shovel cannot copy or select messages, and one that publishes to an exchange would drop unroutable ones.
+        let copiesOrSelects = order.holdsMessages
+        guard case .queue(let target) = order.target, order.source == .queue, !copiesOrSelects else {
             throw .notBegun("the move", reason: "a shovel can only move all messages, and only to a queue")
         }
         if let reason = try await MovePlan.read(order, at: endpoint).obstacleToShovel {
@@ -44,9 +45,9 @@ package struct ShovelMover: MessageMoving {
         // Find a responsive endpoint with a read first. If the request that creates the shovel timed out, it would be
         // unknown whether the shovel is running.
         let (responsiveIndex, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
-        for endpoint in endpoints[responsiveIndex...] {
+        for candidate in endpoints[responsiveIndex...] {
             do throws(EndpointError) {
-                return try await endpoint.runShovel(
+                return try await candidate.runShovel(
                     order, to: target, as: name, every: Self.interval, patience: Self.patience, report: report)
             } catch .unreachable(let address, let reason, let atProxy) {
                 failure = .unreachable(address, reason: reason, atProxy: atProxy)
@@ -71,13 +72,14 @@ extension RemoteEndpoint {
         try await startShovel(ShovelBody(order, to: target, ready: readyAtStart), at: path)
         var tally = MoveTally()
         tally.isEstimate = true
+        // The outer `do` also catches a failure to delete the shovel after a cancellation.
         do throws(EndpointError) {
             do throws(EndpointError) {
                 try await followShovel(
                     path, order, from: readyAtStart, every: interval, patience: patience, &tally, report)
             } catch .cancelled {
                 try await deleteShovel(at: path)
-                // The messages that the shovel had in flight may now be in both queues.
+                // The messages that the shovel had in flight, at most a window of them, may now be in both queues.
                 tally.unsure = MoveOrder.window
             }
         } catch {
@@ -104,16 +106,16 @@ extension RemoteEndpoint {
         _ tally: inout MoveTally, _ report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) {
         let clock = ContinuousClock()
-        var movedAt = clock.now
+        var lastProgressAt = clock.now
         while try await shovelExists(at: path) {
             let readyNow = try await readyCount(of: order.from)
             let moved = min(order.count, max(0, readyAtStart - readyNow))
-            if moved != tally.moved { movedAt = clock.now }
+            if moved != tally.moved { lastProgressAt = clock.now }
             tally.moved = moved
             report(tally)
-            if clock.now - movedAt > patience {
+            if clock.now - lastProgressAt > patience {
                 try await deleteShovel(at: path)
-                // The messages that the shovel had in flight may now be in both queues.
+                // The messages that the shovel had in flight, at most a window of them, may now be in both queues.
                 tally.unsure = MoveOrder.window
                 tally.problem = "the queue has not shrunk for a minute; the broker's log may say why"
                 return

@@ -78,7 +78,8 @@ package struct AMQPAddresses: Sendable {
         // The name must still be that of the token's user, because a move compares it with the `user-id` of messages.
         let user = try await managementAPIs[index].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
-        // The closure supplies a fresh token later. If it cannot get one, the old token is used until it expires.
+        // What keeps the management API from connecting, such as a tunnel that is down, also applies to AMQP. The
+        // closure supplies a fresh token later. If it cannot get one, the old token is used until it expires.
         let hooks = ConnectionHooks(obstacle: managementAPIs[index].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address

@@ -53,7 +53,8 @@ struct BrokerProof {
 
     /// Opens a connection and checks that it reaches the broker behind the management endpoint: first with a temporary
     /// queue, and if that is inconclusive, by finding the connection in the broker's list. If neither decides, only an
-    /// address that the user gave is accepted. If the address `isProven` already, only the cluster name is compared.
+    /// address that the user gave is accepted. If the address `isProven` already, the only check is that of the cluster
+    /// name during the login. A broker in this process needs no proof.
     ///
     /// - Throws: ``Unproven``, the `ClientError` of the login, or `EndpointError.cancelled`.
     func open(
@@ -132,7 +133,9 @@ struct BrokerProof {
         let deadline = ContinuousClock.now + patience
         while true {
             let isLastAttempt = ContinuousClock.now > deadline
-            do throws(EndpointError) { if try await isListed() { return .same } } catch {
+            do throws(EndpointError) {
+                if try await isListed() { return .same }
+            } catch {
                 return .unknown(error.message)
             }
             if isLastAttempt { return .other }
@@ -147,6 +150,7 @@ extension Overview {
     /// Until a RabbitMQ cluster is given a name, each node announces a different one: the part of its node name before
     /// the `@`, followed by its machine's host name.
     func mayBeCluster(_ announcedName: String) -> Bool {
+        // If the overview has no cluster name, nothing speaks against the announced one.
         guard let clusterName, clusterName != announcedName else { return true }
         // Splits "rabbit@mq1.example" into "rabbit" and "mq1".
         func parts(_ name: String) -> (node: Substring, machine: Substring)? {
@@ -162,7 +166,8 @@ extension Overview {
         return listeners.isEmpty
             || listeners.contains { listener in
                 guard listener.node != node, let peerParts = listener.node.flatMap(parts) else { return false }
-                let namesNoMachine = peerParts.machine == "localhost" || peerParts.machine.first?.isNumber == true
+                let looksLikeIPAddress = peerParts.machine.first?.isNumber == true
+                let namesNoMachine = peerParts.machine == "localhost" || looksLikeIPAddress
                 let mayBeSameMachine = namesNoMachine || peerParts.machine == announcedParts.machine
                 return peerParts.node == announcedParts.node && mayBeSameMachine
             }

@@ -38,6 +38,7 @@ final class ExchangeTail: MessageSource {
         try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
         // Before binding, check that no policy makes the queue reject publishes.
         _ = try await tail.inspectQueue(at: endpoint)
+        // The prefetch count enforces the rate, because `dequeue` acknowledges each message a second later.
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
         inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
         do {
@@ -140,6 +141,7 @@ final class ExchangeTail: MessageSource {
                     publishedCount = try await inspectQueue(at: endpoint)
                 }
                 let readyCount = try await updateQueueLength()
+                // A negative count from the broker is treated as 0, so that the subtraction cannot overflow.
                 if let publishedCount { departedCount = max(0, publishedCount) - readyCount }
             }
         } catch EndpointError.notBegun(_, let reason) {

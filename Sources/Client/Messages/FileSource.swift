@@ -31,7 +31,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// The number of the last line whose message was passed to the run.
     private var lastLine: Int
     /// The line number that the progress note holds.
-    private var notedLine: Int
+    private var lineInProgressNote: Int
     private var isAtEnd = false
     /// Why the file cannot be read any further; nil if there has been no error.
     private var readProblem: String?
@@ -65,7 +65,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         let resumeLine = takenFile == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? resumeLine ?? 1)
         lastLine = firstLine - 1
-        notedLine = resumeLine ?? 0
+        lineInProgressNote = resumeLine ?? 0
         try reader.skip(to: firstLine)
         noteDescriptor = Foundation.open(notePath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard noteDescriptor >= 0 else { throw MessageFileError(cannot: "write", notePath) }
@@ -95,6 +95,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
             do throws(MessageFileError) {
                 try readDelivery()?.withDelivery(run.receive)
             } catch {
+                // This makes `isExhausted` true, so no further line is read.
                 readProblem = error.description
             }
         }
@@ -104,15 +105,15 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// Writes `nextLine` to the progress note. Each time it has advanced by `MoveOrder.window` lines, the set of
     /// restored lines is saved too. Returns an error text on failure, and nil on success.
     private func saveProgress() -> String? {
-        guard notedLine != nextLine else { return nil }
+        guard lineInProgressNote != nextLine else { return nil }
         // Write twelve digits with leading zeros, so that each number overwrites the previous one completely.
         let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
         guard pwrite(noteDescriptor, digits, digits.count, 0) == digits.count else {
             return MessageFileError(cannot: "write", notePath).description
         }
-        notedLine = nextLine
-        let linesSinceLastSave = nextLine - nextLineAtLastSave
-        return linesSinceLastSave >= MoveOrder.window ? saveRestoredLines() : nil
+        lineInProgressNote = nextLine
+        let linesSinceSetWasSaved = nextLine - nextLineAtLastSave
+        return linesSinceSetWasSaved >= MoveOrder.window ? saveRestoredLines() : nil
     }
 
     /// Saves which lines were restored. Returns an error text on failure, and nil on success.
@@ -137,6 +138,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         }
         if skipped.contains(reader.line) { return nil }
         let savedFrom = message.queue
+        // If the restore expects no particular vhost or queue, that part matches any message.
         let expectedQueue = QueueID(vhost: file.savedVhost ?? savedFrom.vhost, name: file.savedQueue ?? savedFrom.name)
         if savedFrom != expectedQueue {
             throw MessageFileError(
@@ -180,6 +182,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     private func removeUnsettledLine(_ tag: UInt64) {
+        // Check the newest line first, because a search from the front would reach it last.
         if unsettledLines.last == Int(tag) {
             unsettledLines.removeLast()
         } else if let index = unsettledLines.firstIndex(of: Int(tag)) {
@@ -195,9 +198,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
         tally.firstLine = firstLine
         tally.problem = tally.problem ?? readProblem ?? noteProblem
         if isAtEnd, unsettledLines.isEmpty { unlink(notePath) }
-        if !isExhausted || !unsettledLines.isEmpty { tally.nextLine = nextLine }
+        let wasInterrupted = !isExhausted || !unsettledLines.isEmpty
+        if wasInterrupted { tally.nextLine = nextLine }
         // Lines that were confirmed beyond `nextLine` count as possible duplicates (`unsure`), because the next restore
-        // publishes them again.
+        // publishes them again. A `takenFile` is the exception: its record makes the next restore skip them.
         if takenFile == nil { tally.unsure += linesConfirmedAhead.count { $0 > nextLine } }
         close(noteDescriptor)
         noteDescriptor = -1

@@ -6,10 +6,11 @@ extension HeaderChange {
     ///
     /// The broker's delivery counters are dropped, because they would go on counting in the new queue (RabbitMQ 4.3
     /// counts every read). `CC` and `BCC` are renamed, because they would route the message to other queues again
-    /// (RabbitMQ, "Sender-selected Distribution").
+    /// (RabbitMQ, "Sender-selected Distribution"). ``MoveOrder/originalExchangeHeader`` is dropped, because it belongs
+    /// only in the temporary queue of a conversion.
     ///
-    /// A returned message is recognised by its bytes, and RabbitMQ 4 sorts headers by name. The new names therefore
-    /// sort like the old ones, so that the broker does not reorder them.
+    /// The new names sort like the old ones, so that RabbitMQ 4, which sorts headers by name, does not reorder them.
+    /// That matters if the broker returns a message as unroutable, because the move recognises it by its bytes.
     static func forRepublishing(_ name: UnsafeRawBufferPointer) -> HeaderChange {
         // Compare the length first, which rules out most names without reading them.
         switch name.count {

@@ -30,7 +30,7 @@ final class Inbox: Sendable {
     /// RabbitMQ 3.10 delivers a stream in whole chunks.
     private static let maxWeight = 128 << 20
     /// Caps the size of one message when sizes are added up, so that a wrong size in a header cannot overflow the sum.
-    private static let maxCountedBytes = 1 << 30
+    private static let maxPlausibleMessageSize = 1 << 30
     private static let cleanUpTime = Duration.seconds(2)
 
     let channel: ClientChannel
@@ -76,7 +76,8 @@ final class Inbox: Sendable {
             contents.weight += message.weight
             return contents.weight
         }
-        if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight >> 20) MiB at once") }
+        let mebibyte = 1 << 20
+        if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight / mebibyte) MiB at once") }
     }
 
     /// Ends the reading and closes the connection. If this is called more than once, the first reason is kept.
@@ -92,7 +93,7 @@ final class Inbox: Sendable {
             guard let lastTag = batch.last?.tag else { return [] }
             contents.waiting.removeFirst(batch.count)
             contents.weight -= batch.reduce(0) { $0 + $1.message.weight }
-            let bytes = batch.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
+            let bytes = batch.reduce(0) { $0 + min($1.message.size, Self.maxPlausibleMessageSize) }
             scheduleAcknowledgement(upTo: lastTag, bytes: bytes, after: hold, in: &contents)
             return batch.map(\.message)
         }

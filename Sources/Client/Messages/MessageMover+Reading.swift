@@ -51,7 +51,8 @@ extension MessageMover: MessageReading {
         do { candidates = try await addresses() } catch {
             throw error.isAMQPUnavailable ? .notBegun(operation, reason: error.message) : error
         }
-        // A read-only console may read streams, so the proof for a stream must not declare a queue.
+        // Each address must be proven to reach the same broker as `endpoint`. A read-only console may read streams, so
+        // the proof for a stream must not declare a queue.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
         var failure = EndpointError.notBegun(operation, reason: "no AMQP address is known")
         for var uri in candidates {
@@ -59,6 +60,7 @@ extension MessageMover: MessageReading {
             let proofKey = [endpoint.address, "\(uri)", object.vhost]
             var connection: ClientConnection?
             do {
+                // The proof for a stream takes seconds, so it is skipped if the address has passed any proof before.
                 let isProven = isStream && provenForStreams.withLock { $0.contains(proofKey) }
                 let newConnection = try await proof.open(uri, isProven: isProven)
                 connection = newConnection
@@ -67,8 +69,8 @@ extension MessageMover: MessageReading {
             } catch {
                 await connection?.close()
                 if Task.isCancelled { throw .cancelled }
-                // A refusal by the broker ends the search. After any other error, the next address is tried.
-                if let refusal = EndpointError(ending: operation, error) { throw refusal }
+                // An error that another address would not fix, such as a refusal by the broker, ends the search.
+                if let finalError = EndpointError(ending: operation, error) { throw finalError }
                 failure = .notBegun(operation, reason: "\(error); specify another address with --amqp")
             }
         }

@@ -36,6 +36,8 @@ struct MoveLedger {
 
         /// Whether the message still awaits its confirm, and nothing has gone wrong with it so far.
         var isWaiting: Bool { state == .onItsWay && !isAnswered }
+        /// Whether the target has accepted the message, and it has not been counted as moved yet.
+        var isConfirmed: Bool { state == .onItsWay && isAnswered }
     }
 
     /// The messages that were published to the target and are not yet settled in the source queue, oldest first.
@@ -49,6 +51,7 @@ struct MoveLedger {
     /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user
     /// asked to move.
     private var acksAllowedWhileDelivering: Int?
+    private var mayAcknowledge: Bool { acksAllowedWhileDelivering != 0 }
 
     private(set) var tally = MoveTally()
     /// The number of published messages that the target has neither confirmed nor refused yet.
@@ -143,8 +146,7 @@ struct MoveLedger {
         var acknowledgements = settleAnsweredMessages()
         // Confirmed messages that are still in the list are stuck behind an unanswered one. Settle them one by one.
         for position in published.indices {
-            let isConfirmed = published[position].isAnswered && published[position].state == .onItsWay
-            guard isConfirmed else { continue }
+            guard published[position].isConfirmed else { continue }
             published[position].state = .settled
             tally.moved += 1
             if isCopying {
@@ -168,11 +170,11 @@ struct MoveLedger {
     private mutating func settleAnsweredMessages() -> [Acknowledgement] {
         var acknowledgements: [Acknowledgement] = []
         var multipleAckTag: UInt64?
-        while let message = published.first, message.isAnswered, acksAllowedWhileDelivering != 0 {
+        while let message = published.first, message.isAnswered, mayAcknowledge {
             published.removeFirst()
             firstSequence += 1
             if message.state == .settled { continue }
-            guard message.state == .onItsWay else {
+            guard message.isConfirmed else {
                 recordStaying(message)
                 continue
             }
@@ -197,6 +199,7 @@ struct MoveLedger {
     /// Records that a published message was not accepted by the target, and is held until the end of the move.
     private mutating func recordStaying(_ message: Published) {
         lowestHeldTag = min(lowestHeldTag ?? message.tag, message.tag)
+        // A refused message is not counted here. It ends the whole move instead; see `isRefused`.
         if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
         if message.state == .unsure { tally.unsure += 1 }
     }

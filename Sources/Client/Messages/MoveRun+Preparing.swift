@@ -42,6 +42,7 @@ extension MoveRun {
             }
         }
         if case .file(let path) = order.target {
+            // A move may append to an existing file of saved messages, but a copy needs a new file.
             let isCopy = order.keeps
             let writer = try MessageFileWriter(path: path, mayExist: !isCopy)
             // If the source is the temporary queue of a conversion, the file names the original queue instead.
@@ -50,8 +51,8 @@ extension MoveRun {
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
         if let channel, let countsAtStart {
-            source = QueueSource(
-                order, on: channel, isAutoDelete: plan.source?.isAutoDelete != false, start: countsAtStart)
+            let mayBeAutoDelete = plan.source?.isAutoDelete != false
+            source = QueueSource(order, on: channel, isAutoDelete: mayBeAutoDelete, start: countsAtStart)
         } else if case .file(let file) = order.source {
             source = try FileSource(file, order, target: publishing?.endpoint.address ?? "", on: loop)
         } else {
@@ -84,6 +85,7 @@ extension MoveRun {
             source: isSourceInTargetVhost ? plan.order.from.name : nil, fillsIdleQueues: plan.refillsQueue)
         if let queue = plan.targetQueue {
             try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))
+            // A queue that drops messages at once has room for none, so it need not be measured.
             if let capacity = plan.capacity(of: queue), !capacity.dropsAtOnce {
                 let request = room.fullMeasurement(of: queue.queue, capacity)
                 room.record(try await meter.measure(request), for: request)

@@ -74,11 +74,11 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the first postponed delivery is waiting for a permission check.
     private var isCheckingPermissions = false
     /// The bytes that have arrived since the last permission check began.
-    private var readAheadBytes = 0
+    private var bytesReadSinceCheckBegan = 0
     private var caveats = MoveCaveats()
     /// A message may be republished through its original exchange if that routes only to the target queues. These are
     /// the exchanges that were used in this way. They are checked for new bindings after the move.
-    private var reusedExchanges: Set<ExactName> = []
+    private var usedOriginalExchanges: Set<ExactName> = []
     private var hasBegun = false
     /// Whether messages are still being taken from the source. Once this is false, new deliveries are only held.
     private var isTaking = true
@@ -143,7 +143,7 @@ final class MoveRun: @unchecked Sendable {
         await target.finish()
         // Warn of queues that were newly bound during the move, because they may have received copies of the messages.
         if let meter, tally.moved > 0 {
-            let (plan, exchanges) = await onLoop { [self] in (router.plan, reusedExchanges) }
+            let (plan, exchanges) = await onLoop { [self] in (router.plan, usedOriginalExchanges) }
             // Use a new task, so that this check also runs after the move was cancelled.
             tally.caveats.lateSubscribers = await Task {
                 try? await plan.lateSubscribers(of: exchanges, at: meter.endpoint)
@@ -199,7 +199,8 @@ final class MoveRun: @unchecked Sendable {
     /// deliveries need. No delivery is passed on until the answer has arrived.
     private func checkPermissions(startingWith firstPermission: WritePermission) {
         guard let probe = publishing?.probe else { return }
-        if checkedPermissions.count > Self.maxCheckedPermissions { checkedPermissions.removeAll() }
+        let isCacheFull = checkedPermissions.count > Self.maxCheckedPermissions
+        if isCacheFull { checkedPermissions.removeAll() }
         var permissions: Set = [firstPermission]
         for case .goes(let placement) in postponed.map({ router.decide($0.message) }) {
             if let permission = placement.permission, !checkedPermissions.contains(permission) {
@@ -207,7 +208,7 @@ final class MoveRun: @unchecked Sendable {
             }
         }
         isCheckingPermissions = true
-        readAheadBytes = 0
+        bytesReadSinceCheckBegan = 0
         Task { [self, permissions] in
             do throws(ClientError) {
                 let missing = try await probe.missing(among: permissions)
@@ -233,7 +234,7 @@ final class MoveRun: @unchecked Sendable {
     /// during a permission check.
     private var shouldKeepReading: Bool {
         guard isCheckingPermissions else { return postponed.isEmpty }
-        return postponed.count < MoveOrder.window && readAheadBytes < Self.maxReadAheadBytes
+        return postponed.count < MoveOrder.window && bytesReadSinceCheckBegan < Self.maxReadAheadBytes
     }
 
     // MARK: For the source and the target
@@ -255,12 +256,12 @@ final class MoveRun: @unchecked Sendable {
     func receive(_ delivery: ClientChannel.Delivery) {
         loop.preconditionInEventLoop()
         received += 1
-        readAheadBytes += delivery.body.count
+        bytesReadSinceCheckBegan += delivery.body.count
         let message = read(delivery.message)
         // Any delivery from a queue may end up being requeued, so save a copy if requeueing could lose it.
         if order.source == .queue {
-            let isCopy = order.keeps
-            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: isCopy))
+            // A move that keeps the originals holds every delivery until it ends.
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
         }
         let isBackedUp = isWindowFull || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
@@ -277,6 +278,7 @@ final class MoveRun: @unchecked Sendable {
         safety.flush { [self] failure in
             executeOnLoop { [self] in
                 if let failure {
+                    // Unsure messages stay in their source, so the answer that is applied below cannot remove them.
                     ledger.markUnconfirmedAsUnsure()
                     end(because: failure.description)
                 }
@@ -369,17 +371,20 @@ final class MoveRun: @unchecked Sendable {
     /// Decodes as much of a message as the plan needs. If nothing in the properties matters to the plan, only the
     /// exchange and the routing key are read. The body is kept only if a selection has to examine it.
     private func read(_ message: ClientMessage) -> ReadMessage {
-        if let notableTexts, let scan = try? ContentHeaderScan(payload: message.header), scan.expiration == nil,
-            !scan.hasAddresses, !notableTexts.contains(where: message.header.containsBytes)
-        {
-            return ReadMessage(addressOf: message)
-        }
+        guard mustDecodeProperties(of: message) else { return ReadMessage(addressOf: message) }
         return ReadMessage(message, keptBytes: order.selection.isEmpty ? 0 : .max)
+    }
+
+    /// Whether a message's properties may matter to the plan. Without ``notableTexts``, those of every message do.
+    private func mustDecodeProperties(of message: ClientMessage) -> Bool {
+        guard let notableTexts, let scan = try? ContentHeaderScan(payload: message.header) else { return true }
+        let hasExtraRouting = scan.hasAddresses
+        return scan.expiration != nil || hasExtraRouting || notableTexts.contains(where: message.header.containsBytes)
     }
 
     /// Leaves a delivery unacknowledged, so that it returns to its queue at the end of the move. `reason` is nil if the
     /// move had already taken enough messages.
-    private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, _ reason: StayReason?) {
+    private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, because reason: StayReason?) {
         ledger.hold(delivery.tag, reason)
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: true))
@@ -390,15 +395,16 @@ final class MoveRun: @unchecked Sendable {
     /// the target has no room.
     private func passOnOrHold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
-            let isSurplus = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
-            if isSurplus {
-                hold(delivery, message, nil)
+            let isDoneTaking = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
+            if isDoneTaking {
+                hold(delivery, message, because: nil)
             } else if let reasonToStay = try passOn(delivery, message) {
-                hold(delivery, message, reasonToStay)
+                hold(delivery, message, because: reasonToStay)
+                // Tell the source that a retry would not move this message either.
                 source.skip(delivery.tag)
             }
         } catch {
-            hold(delivery, message, .unroutable)
+            hold(delivery, message, because: .unroutable)
             end(because: "a message has properties that cannot be read")
         }
         // `passOn` signals that the message has to wait by setting `isCheckingPermissions` or `shortage`.
@@ -477,8 +483,10 @@ final class MoveRun: @unchecked Sendable {
         let header = delivery.message.header
         if try hasForbiddenUserID(header) { return .foreignUser }
         let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
+        // The broker removes the `BCC` header, so that takes no room in the queue.
+        let storedPropertyBytes = properties.count - blindCopyBytes
         shortage = publishing?.room.reserve(
-            in: placement.limits, propertyBytes: properties.count - blindCopyBytes,
+            in: placement.limits, propertyBytes: storedPropertyBytes,
             bodyBytes: order.body?.count ?? delivery.body.count)
         guard shortage == nil else { return nil }
         safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
@@ -501,16 +509,18 @@ final class MoveRun: @unchecked Sendable {
     private func recordForTally(_ placement: Placement) {
         if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
         caveats.count(placement, of: order)
-        guard publishing != nil else { return }
+        let isTargetABroker = publishing != nil
+        guard isTargetABroker else { return }
         // An exchange that is neither the default one nor the user's choice is the message's original exchange.
         let usesOriginalExchange = !placement.exchange.isEmpty && order.target != .exchange(placement.exchange)
-        if usesOriginalExchange { reusedExchanges.insert(placement.exchange.exact) }
+        if usesOriginalExchange { usedOriginalExchanges.insert(placement.exchange.exact) }
     }
 
     /// Records a message in the ledger and sends it to the target, with the rewritten ``properties``. If the order has
     /// a body, that replaces the message's own.
     private func publish(_ delivery: ClientChannel.Delivery, at placement: Placement) {
         func put(_ body: UnsafeRawBufferPointer) {
+            // Without a fingerprint, no returned message is looked up in the ledger, so 0 is only a placeholder.
             ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
             target.put(placement, properties: properties.bytes, body: body, for: self)
         }
@@ -530,8 +540,9 @@ final class MoveRun: @unchecked Sendable {
         if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
         let movesDeathHeaders = !added.isEmpty
         let change = movesDeathHeaders ? HeaderChange.forSendingBack : HeaderChange.forRepublishing
-        // A conversion moves the message twice, so the move into its temporary queue records the original exchange.
-        if order.conversionLeg == .out { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
+        // A conversion moves the message twice. Record its original exchange, which the first move replaces.
+        let isToTemporaryQueue = order.conversionLeg == .out
+        if isToTemporaryQueue { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
         let keys = placement.blindCopies
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
@@ -580,7 +591,7 @@ final class MoveRun: @unchecked Sendable {
     private func stopTaking() {
         isTaking = false
         ledger.holdAcknowledgements()
-        while let (next, message) = postponed.popFirst() { next.withDelivery { hold($0, message, nil) } }
+        while let (next, message) = postponed.popFirst() { next.withDelivery { hold($0, message, because: nil) } }
         pauseOrResumeSource()
         lastActivityAt = .now()
     }
@@ -595,8 +606,8 @@ final class MoveRun: @unchecked Sendable {
         let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
         tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
         // The destinations were counted on publishing, so they are accurate only if every message was then moved.
-        let sentBackCount = destinations.values.reduce(0, +)
-        if tally.moved == sentBackCount { tally.destinations = destinations }
+        let publishedToOriginsCount = destinations.values.reduce(0, +)
+        if tally.moved == publishedToOriginsCount { tally.destinations = destinations }
         caveats.sharedTargets = publishing?.room.sharedQueues ?? []
         if tally.moved > 0 { tally.caveats = caveats }
         // For messages that come from a list, the delivery tag is the position in that list, counted from 1.

@@ -127,6 +127,7 @@ final class QueueSource: MoveSource {
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
                 // After `basic.get-ok`, the message goes to `onDelivery`, which counts the request as answered.
                 if case .success(.basicGetOK) = reply { return }
+                // Any other reply, whether `basic.get-empty` or a failure, ends the requests.
                 state.value.gets.open -= 1
                 state.value.gets.foundEmpty = true
             }
@@ -136,12 +137,14 @@ final class QueueSource: MoveSource {
     private func canSendGet(for run: MoveRun) -> Bool {
         let gets = state.value.gets
         guard !gets.foundEmpty, gets.open < Self.maxOpenGets else { return false }
+        // Ask for no more messages than the queue had when the move began.
         return gets.sent < start.ready && gets.sent < allowedGetCount(for: run)
     }
 
     /// How many `basic.get` requests may have been sent by now. This imitates a consumer: it is the number of
     /// deliveries that the prefetch count would have allowed.
     private func allowedGetCount(for run: MoveRun) -> Int {
+        // A plain move acknowledges its messages as it goes, so only its count limits it.
         guard order.holdsMessages else { return order.count }
         // Each moved message frees a place in the prefetch count. A copied one does not, because it stays held.
         let isCopy = order.keeps
@@ -183,10 +186,12 @@ final class QueueSource: MoveSource {
     private func reasonToEnd(after silence: TimeAmount, _ queue: QueueDeclareOK, _ tally: MoveTally) -> String? {
         guard silence > Self.longQuiet else { return nil }
         let staying = tally.stayingCount
-        if staying >= order.prefetch {
+        let isPrefetchUsedUp = staying >= order.prefetch
+        if isPrefetchUsedUp {
             return "the first \(staying) cannot be moved, and those behind them were not checked"
         }
-        if queue.consumerCount > 1 {
+        let hasOtherConsumers = queue.consumerCount > 1
+        if hasOtherConsumers {
             return
                 "the queue is not delivering its \(queue.messageCount) messages: another consumer may be the only active one"
         }
@@ -221,7 +226,10 @@ final class QueueSource: MoveSource {
         let mayLeaveDuplicates = !isCopy && order.target != .nowhere
         if channel.failure != nil, mayLeaveDuplicates { tally.unsure += tally.moved }
         let hasReachedHoldLimit = tally.held(by: order) >= HoldStatus.maxMessages
-        if hasReachedHoldLimit { tally.beyondLimit = max(0, start.ready - tally.seen) }
+        if hasReachedHoldLimit {
+            let unexaminedCount = max(0, start.ready - tally.seen)
+            tally.beyondLimit = unexaminedCount
+        }
     }
 }
 
@@ -265,7 +273,9 @@ final class ListedSource: MoveSource {
     /// Translates the run's tags, which are positions in the list, to the broker's delivery tags, and acknowledges each
     /// of those once through the hold.
     func acknowledge(_ tag: UInt64, multiple: Bool) {
-        let firstIndex = multiple ? state.value.acknowledged : Int(tag) - 1
+        // Tags count from 1, so the last acknowledged tag is also the index of the message after it.
+        let indexOfTag = Int(tag) - 1
+        let firstIndex = multiple ? state.value.acknowledged : indexOfTag
         if multiple { state.value.acknowledged = Int(tag) }
         guard let hold else { return }
         let brokerTags = messages[firstIndex..<Int(tag)].compactMap(\.tag)

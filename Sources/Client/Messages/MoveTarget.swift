@@ -81,8 +81,8 @@ final class FileTarget: MoveTarget {
     private let startedAt = Int(Date().timeIntervalSince1970 * 1_000)
 
     private struct State {
-        /// How many messages the target has received. This is also the confirm sequence number of the last one.
-        var count: UInt64 = 0
+        /// The confirm sequence number of the last message that the target has received, counted from 1.
+        var lastNumber: UInt64 = 0
         var isWriting = false
     }
 
@@ -101,7 +101,7 @@ final class FileTarget: MoveTarget {
             body: Array(body))
         message.savedAt = startedAt
         writer.add(message)
-        state.value.count += 1
+        state.value.lastNumber += 1
         guard !state.value.isWriting else { return }
         state.value.isWriting = true
         // Write after the loop's current task, so that messages that arrive together share one sync.
@@ -113,13 +113,13 @@ final class FileTarget: MoveTarget {
     /// Writes the waiting messages as one batch, and then confirms them all, or refuses them if the write failed.
     /// Messages that arrive meanwhile start the next batch.
     private func write(for run: MoveRun) {
-        writer.flush { [self, lastNumber = state.value.count] failure in
+        writer.flush { [self, lastInBatch = state.value.lastNumber] failure in
             run.executeOnLoop { [self] in
                 if let failure { run.end(because: failure.description) }
-                let hasMore = state.value.count > lastNumber
+                let hasMore = state.value.lastNumber > lastInBatch
                 state.value.isWriting = hasMore
                 if hasMore { write(for: run) }
-                run.handleConfirm(lastNumber, multiple: true, isAck: failure == nil)
+                run.handleConfirm(lastInBatch, multiple: true, isAck: failure == nil)
                 run.advance()
             }
         }

@@ -34,10 +34,13 @@ actor PermissionProbe {
             guard !missing.contains(wholeExchange), let reason = try await refusal(of: [permission]) else { continue }
             // Only the reply text distinguishes a missing topic permission from a missing permission for the exchange.
             let isAboutKey = reason.contains("access to topic '")
-            if !isAboutKey || refusals > Self.maxRefusals {
+            // Each refusal costs a channel, so after too many the exchange's remaining keys are not tried.
+            let hasTooManyRefusals = refusals > Self.maxRefusals
+            if !isAboutKey || hasTooManyRefusals {
                 missing.insert(wholeExchange)
             } else if permission.key != nil {
-                // The user may write to the exchange, but not with this routing key.
+                // The user may write to the exchange, but not with this routing key. A permission without a key is
+                // probed with the empty key, whose refusal says nothing about the other keys.
                 missing.insert(permission)
             }
         }
@@ -112,11 +115,11 @@ extension MessageMover: PermissionChecking {
     ) async throws(EndpointError) -> Value {
         var connection: ClientConnection?
         do {
-            let end = try await Self.connect(
+            let broker = try await Self.connect(
                 to: Destination(self, at: endpoint, vhost: vhost), on: MultiThreadedEventLoopGroup.singleton.next())
-            connection = end.connection
-            let value = try await work(end.connection)
-            await end.connection.close()
+            connection = broker.connection
+            let value = try await work(broker.connection)
+            await broker.connection.close()
             return value
         } catch {
             await connection?.close()

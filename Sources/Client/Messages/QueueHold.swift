@@ -97,7 +97,9 @@ final class QueueHold: MessageSource, MessageMoving {
         Task { [self] in
             do throws(ClientError) {
                 let count = min(plan.order.count, readyCount, HoldStatus.maxMessages)
-                try await read(count, usesGet: plan.source?.isAutoDelete != false)
+                // Avoid a consumer if the broker might delete the queue when that consumer leaves.
+                let mayBeAutoDelete = plan.source?.isAutoDelete != false
+                try await read(count, usesGet: mayBeAutoDelete)
             } catch {
                 fail("\(error)")
             }
@@ -158,11 +160,12 @@ final class QueueHold: MessageSource, MessageMoving {
     /// Reads round after round, until `count` messages are held, the byte limit is reached, the queue is empty or a
     /// round delivers nothing.
     private func read(_ count: Int, usesGet: Bool) async throws(ClientError) {
-        var isDelivering = true
+        var didLastRoundDeliver = true
         while !Task.isCancelled, failure == nil {
+            // Count even after a round that delivered nothing, so that the status shows how many messages still wait.
             let (ready, consumers) = try await channel.count(queue)
             let roundSize = nextRoundSize(toward: count, ready: ready)
-            guard roundSize > 0, isDelivering else { return }
+            guard roundSize > 0, didLastRoundDeliver else { return }
             let receivedBefore = received
             if usesGet {
                 try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: roundSize))
@@ -172,7 +175,7 @@ final class QueueHold: MessageSource, MessageMoving {
                 let patience = consumers > 0 ? Self.sharedQueuePatience : Duration(QueueSource.maxQuiet)
                 try await consume(roundSize, patience: patience)
             }
-            isDelivering = received > receivedBefore
+            didLastRoundDeliver = received > receivedBefore
         }
     }
 
@@ -261,9 +264,11 @@ final class QueueHold: MessageSource, MessageMoving {
         } catch {
             remainderTally.problem = error.message
         }
-        // The remainder includes messages that are held but not shown, which the second run could not reach.
+        // The remainder includes messages that are held but not shown, which the second run could not reach. Report
+        // them as beyond the hold's limit, but no more of them than the second run fell short by.
         let unreachedCount = max(0, order.remainder - remainderTally.seen)
-        remainderTally.beyondLimit += min(contents.withLock { $0.unshownCount }, unreachedCount)
+        let unshownCount = contents.withLock { $0.unshownCount }
+        remainderTally.beyondLimit += min(unshownCount, unreachedCount)
         return tally.followed(by: remainderTally)
     }
 

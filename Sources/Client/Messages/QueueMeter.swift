@@ -34,15 +34,17 @@ struct QueueMeter: Sendable {
             let hasRequestedCount = length.total != nil || !request.wantsTotal
             if hasRequestedCount {
                 guard request.wantsBytes, messageCount > 0 else { return length }
-                // Only the statistics report the size in bytes. RabbitMQ collects the size and the message count
-                // separately, and may list messages with a size of 0. So the size is trusted only one interval after
-                // the message count first matched.
+                // Only the statistics report the size in bytes.
                 let (bytes, statisticsCount) = try await reportedSize(for: request)
                 observedCounts.insert(messageCount)
+                // If the two counts do not agree in time, estimate the size from the outdated statistics. Do so sooner
+                // if the length keeps changing, because they may then never agree.
                 let isLengthChanging = observedCounts.count > 1
                 let mustEstimate = elapsed > (isLengthChanging ? Self.changingPatience : Self.statisticsPatience)
                 let isSizeUsable = statisticsCount == messageCount || mustEstimate
                 if isSizeUsable, let bytes, bytes >= 0, let statisticsCount, statisticsCount > 0 {
+                    // RabbitMQ collects the size and the message count separately, and may list messages with a size of
+                    // 0. So the size is trusted only one interval after the message count first matched.
                     guard haveCountsMatched || mustEstimate else {
                         haveCountsMatched = true
                         try await waitForStatistics()

@@ -53,6 +53,8 @@ final class SafetyCopy: Sendable {
     private let began = ContinuousClock.now
     private let contents = Mutex(Contents())
 
+    private var keepsCopy: Bool { writer != nil }
+
     /// Prepares a copy in the order's directory, if the order names one. If the plan expects messages to be at risk,
     /// the file is created now, before any message is taken. Otherwise it is created only when it is first needed.
     init(_ plan: MovePlan) throws(MessageFileError) {
@@ -63,9 +65,10 @@ final class SafetyCopy: Sendable {
             return
         }
         @Sendable func open() throws(MessageFileError) -> MessageFileWriter {
-            let suffix = String(UInt32.random(in: 0x1000...0xFFFF), radix: 16)
-            return try .creating(
-                "\(directory)/\(ConversionNames(queue).queue.fileName(at: Date()))-safety-\(suffix).jsonl")
+            let fourHexDigits = String(UInt32.random(in: 0x1000...0xFFFF), radix: 16)
+            // If `queue` is the temporary queue of a conversion, name the file after the queue that is converted.
+            let originalQueue = ConversionNames(queue).queue
+            return try .creating("\(directory)/\(originalQueue.fileName(at: Date()))-safety-\(fourHexDigits).jsonl")
         }
         writer = MoveNotice(plan).needsSafetyCopy ? BatchWriter(try open()) : BatchWriter(open: open)
     }
@@ -98,7 +101,7 @@ final class SafetyCopy: Sendable {
 
     /// Whether the target could drop a copied message. If so, messages may be acknowledged at the source only after
     /// ``flush(then:)``.
-    var mustFlushBeforeAcknowledging: Bool { writer != nil && contents.withLock { !$0.targets.isEmpty } }
+    var mustFlushBeforeAcknowledging: Bool { keepsCopy && contents.withLock { !$0.targets.isEmpty } }
 
     /// Calls `done` once all messages so far are on the disk, or with the reason why they are not.
     func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) { writer?.flush(then: done) }
@@ -120,10 +123,12 @@ final class SafetyCopy: Sendable {
     /// Requeues the channel's `count` unacknowledged deliveries once their copy is on disk, and returns once the queue
     /// has processed them. If requeueing could drop some, it compares the queue's length before and after.
     func requeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
+        // A failure to write the copy is reported later, by `finish(meter:)`.
         _ = await writer?.finish()
         let hazards = Set(contents.withLock { $0.requeuedWithHazards }.flatMap(\.whenReturned))
         let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
         channel.onLoop { if $0.failure == nil { $0.requeueAll() } }
+        // Ask even if there are no hazards, because waiting for the reply is what waits for the queue.
         let countsAfter = try await channel.count(queue.name)
         guard let countsBefore else { return }
         var report = ReturnReport(
@@ -157,15 +162,14 @@ final class SafetyCopy: Sendable {
     /// Removes the messages that are known to have survived from the copy. Returns what is still at risk; nil if
     /// nothing is and the copy did not fail. `meter` counts the queues at the target.
     func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
-        let keepsCopy = writer != nil
         let consumedWithin = keepsCopy ? await waitForConsumers(meter) : nil
-        let (returnedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
+        let (requeuedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
         var risk = MessagesAtRisk(
-            count: returnedPositions.count + addedPositions.count, path: nil, wereReturned: !returnedPositions.isEmpty)
+            count: requeuedPositions.count + addedPositions.count, path: nil, wereReturned: !requeuedPositions.isEmpty)
         do throws(MessageFileError) {
             if let file = try await writer?.finish()?.get() {
                 risk.path = file.path
-                try file.close(keeping: Set(returnedPositions + addedPositions))
+                try file.close(keeping: Set(requeuedPositions + addedPositions))
             }
         } catch {
             risk.problem = error.description
@@ -177,19 +181,21 @@ final class SafetyCopy: Sendable {
     /// The positions in the file of the messages that may have been dropped: those that were requeued, and those that
     /// were added to the target. `consumedWithin` is the time that consumers took to empty the target queues; nil if
     /// they were not seen to do so.
-    private func positionsAtRisk(consumedWithin: Duration?) -> (returned: [Int], added: [Int]) {
+    private func positionsAtRisk(consumedWithin: Duration?) -> (requeued: [Int], added: [Int]) {
         contents.withLock { contents in
-            let returnedAtRisk = contents.requeuedWithHazards.filter { entry in
+            let requeuedAtRisk = contents.requeuedWithHazards.filter { entry in
+                // Without a report on the requeueing, no message is known to have survived it.
                 guard let report = contents.report else { return true }
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
             let addedAtRisk = contents.entries.filter { tag, entry in
+                // An unacknowledged message has not left its source, so the target cannot have lost the only copy.
                 guard contents.isAcknowledged(tag) else { return false }
                 guard let consumedWithin else { return !entry.whenAdded.isEmpty }
                 return !entry.whenAdded.allSatisfy { $0.isSurvived(consumedWithin: consumedWithin) }
             }
             // A user who declined the copy was already warned about the target, and there is nothing new to report.
-            return (returnedAtRisk.map(\.position), writer == nil ? [] : addedAtRisk.map(\.value.position))
+            return (requeuedAtRisk.map(\.position), keepsCopy ? addedAtRisk.map(\.value.position) : [])
         }
     }
 

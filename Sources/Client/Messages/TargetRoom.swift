@@ -89,9 +89,10 @@ struct TargetRoom {
     /// The part of a queue's capacity that the move may use: its limits minus the headroom for other publishers.
     private func usableCapacity(in queue: QueueInfo, _ capacity: Capacity) -> Capacity {
         let isShared = sharedQueues.contains(queue.name.exact)
-        let mayFillToLimit = fillsIdleQueues && !isShared
+        let mayFillAsIdle = fillsIdleQueues && !isShared
+        let mayFillToLimit = !leavesHeadroom || mayFillAsIdle
         // Only a queue that drops its oldest messages needs headroom. Any other refuses new ones when it is full.
-        guard leavesHeadroom, capacity.dropsHead, !mayFillToLimit else { return capacity }
+        guard capacity.dropsHead, !mayFillToLimit else { return capacity }
         let divisor = isShared ? Self.sharedHeadroomDivisor : Self.idleHeadroomDivisor
         var usable = capacity
         usable.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
@@ -102,7 +103,8 @@ struct TargetRoom {
     }
 
     /// Creates the request for a complete measurement. It is used the first time, and to check whether a queue that
-    /// seems full really is full.
+    /// seems full really is full. Only a queue that drops its oldest messages needs the total, because for any other
+    /// only the ready messages count. The size in bytes is read once, and estimated from then on.
     func fullMeasurement(of queue: QueueInfo, _ capacity: Capacity) -> Request {
         Request(
             queue: queue, capacity: capacity, wantsTotal: capacity.dropsHead,
@@ -122,17 +124,21 @@ struct TargetRoom {
     mutating func record(_ length: Length, for request: Request) {
         var gauge = gauges[request.queue.name.exact] ?? Gauge()
         gauge.notReady = length.total.map { $0 - length.ready } ?? gauge.notReady
-        gauge.isFresh = length.total != nil || !request.capacity.dropsHead
+        let countsOnlyReadyMessages = !request.capacity.dropsHead
+        let isComplete = length.total != nil || countsOnlyReadyMessages
+        gauge.isFresh = isComplete
         // If unacknowledged messages count towards the limit, fewer ready messages do not prove that there is more
         // room. So only a complete measurement may lower the count.
-        let minimumCount = gauge.isFresh ? 0 : gauge.count
+        let minimumCount = isComplete ? 0 : gauge.count
         let count = max(length.ready + gauge.notReady, minimumCount)
         gauge.bytes = length.bytes ?? gauge.estimatedBytes(forCount: count)
         // The gauge already includes the move's own messages, so any further growth comes from other publishers.
         let wasMeasuredBefore = gauges[request.queue.name.exact] != nil
         let hasOtherPublishers = wasMeasuredBefore && count > gauge.count
         gauge.count = count
-        gauge.hasConsumers = length.hasConsumers && request.queue.name.exact != source.exact
+        // The consumer of the source queue is the move's own, so it makes no room.
+        let isSourceQueue = request.queue.name.exact == source.exact
+        gauge.hasConsumers = length.hasConsumers && !isSourceQueue
         if request.capacity.dropsHead, gauge.hasConsumers || hasOtherPublishers {
             sharedQueues.insert(request.queue.name.exact)
         }
@@ -156,8 +162,9 @@ struct TargetRoom {
             let usable = usableCapacity(in: queue, capacity)
             let fitsLength = gauge.count < (usable.maxLength ?? .max)
             guard fitsLength, size <= (usable.maxBytes ?? .max) - gauge.bytes else {
+                let exceedsOnlyBytes = fitsLength
+                let reason = reasonToStop(at: queue, capacity, isBytes: exceedsOnlyBytes)
                 // The queue is declared full only on a fresh measurement. Otherwise it is measured again first.
-                let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
                 return Shortage(
                     request: fullRequest, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
             }

@@ -22,7 +22,8 @@ package enum ProxyRules: Hashable, Sendable {
                 try Self.proxy(in: ProcessInfo.processInfo.environment, for: host, isEncrypted: isEncrypted)
             }
         guard let proxy else { return nil }
-        if host.isPlain { return proxy }
+        let canSendHostToProxy = host.isPlain
+        if canSendHostToProxy { return proxy }
         throw ProxyError(nil, "the proxy \(proxy) needs a host name of at most 255 ASCII letters, digits and dots")
     }
 

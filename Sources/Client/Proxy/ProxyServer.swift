@@ -69,17 +69,21 @@ extension ProxyServer {
 
     /// Explains why no tunnel to this port of the broker was opened, and what to do. HTTP and AMQP share this text.
     package func explain(_ failure: Failure, port: Int) -> String {
+        let socksNotAllowed: UInt8 = 2
+        let socksConnectionRefused: UInt8 = 5
         let finding =
             switch failure {
             case .unreachable(let reason): "does not answer: \(reason)"
             case .silent: "did not connect to the broker in time"
             case .status(401), .status(407): "requires a login; put the right user and password in its URL"
-            case .status(403), .socksReply(2): "forbids a tunnel to port \(port); allow that port in the proxy"
+            case .status(403), .socksReply(socksNotAllowed):
+                "forbids a tunnel to port \(port); allow that port in the proxy"
             case .status(let status?): "answers with status \(status); check that the proxy can reach the broker"
             case .status(nil):
                 "did not open a tunnel to port \(port); check that the proxy allows CONNECT to that port, "
                     + (login == nil ? "" : "accepts the login, ") + "and can reach the broker"
-            case .socksReply(5): "reports that port \(port) is closed; check that the broker is running"
+            case .socksReply(socksConnectionRefused):
+                "reports that port \(port) is closed; check that the broker is running"
             case .socksReply(let code): "answers with SOCKS error \(code); check that the proxy can reach the broker"
             case .socksLogin: "requires a login, which is not supported with SOCKS"
             case .closed: "closed the connection; check that the proxy can reach the broker"

@@ -93,8 +93,8 @@ package struct Connector: Sendable {
             guard attempts < Self.maxAttempts else { throw EndpointError.unauthorized(place) }
             let refusedUser = login?.user ?? user
             say(refusedUser.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
-            guard let typedLogin = await ask(user, place) else { throw EndpointError.unauthorized(place) }
-            login = typedLogin
+            guard let nextLogin = await ask(user, place) else { throw EndpointError.unauthorized(place) }
+            login = nextLogin
             attempts += 1
             answer = try await attempt(answer.url, login)
         }
@@ -120,6 +120,8 @@ package struct Connector: Sendable {
             default: nil
             }
         }
+
+        var hasReachedAPI: Bool { noAnswerReason == nil }
 
         /// Whether the port speaks TLS, but a certificate was not accepted. Plain HTTP must not be tried after that,
         /// because it would send the password unencrypted to a server that may not be the broker.
@@ -155,7 +157,7 @@ package struct Connector: Sendable {
             for _ in addresses {
                 // A nil result comes from the timeout task above.
                 guard let answers = try await group.next() ?? nil else { break }
-                guard let lastAnswer = answers.last, lastAnswer.noAnswerReason == nil else {
+                guard let lastAnswer = answers.last, lastAnswer.hasReachedAPI else {
                     unansweredAttempts += answers
                     continue
                 }
@@ -177,7 +179,7 @@ package struct Connector: Sendable {
         for url in address.urls where !Task.isCancelled {
             let answer = try await attempt(url, login)
             answers.append(answer)
-            if answer.noAnswerReason == nil || answer.isCertificateError { break }
+            if answer.hasReachedAPI || answer.isCertificateError { break }
         }
         return answers
     }

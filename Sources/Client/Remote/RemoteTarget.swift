@@ -71,6 +71,7 @@ package struct RemoteTarget: Sendable {
             plan.login = login
             plan.warn = nil
             let endpoint = try RemoteTarget(plan).endpoints[0]
+            // The endpoint must be shut down in either case, so an error is thrown only afterwards.
             var failure: (any Error)?
             do { try await endpoint.checkLogin() } catch { failure = error }
             await endpoint.shutdown()

@@ -103,7 +103,8 @@ package enum Figures {
 
     /// A label on a chart's axis, as short as possible: "2k", "2.5k", "0.1".
     package static func scale(_ value: Double) -> String {
-        guard value.isFinite, value < 1e15 else { return "∞" }
+        let shownAsInfinite = 1e15
+        guard value.isFinite, value < shownAsInfinite else { return "∞" }
         for (scale, suffix) in units where value >= Double(scale) {
             return withAtMostOneDecimal(value / Double(scale)) + suffix
         }
@@ -118,6 +119,7 @@ package enum Figures {
     /// A refresh interval, without needless decimals: "1s", "0.5s".
     package static func interval(_ span: Duration) -> String {
         let seconds = span / .seconds(1)
+        // `age` shows a fraction of a second, and changes to minutes at 100 seconds.
         guard seconds == seconds.rounded(), seconds < 100 else { return age(span) }
         return "\(Int(seconds))s"
     }

@@ -14,7 +14,7 @@ final class CompiledPattern: @unchecked Sendable {
 
     /// The errors that another broker might not report, because they depend on a limit, an option or the release of
     /// PCRE2.
-    private static let localErrors = [
+    private static let buildDependentErrors = [
         PCRE2_ERROR_PATTERN_TOO_LARGE, PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP, PCRE2_ERROR_LOOKBEHIND_NOT_FIXED_LENGTH,
         PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY, PCRE2_ERROR_BACKSLASH_C_CALLER_DISABLED,
     ]
@@ -64,7 +64,7 @@ final class CompiledPattern: @unchecked Sendable {
             let addedBytes = bytes.count - originalCount
             throw Pattern.Invalid(
                 problem: errorMessage(for: error),
-                offset: max(0, offset - addedBytes), isOnlyHere: localErrors.contains(error))
+                offset: max(0, offset - addedBytes), isOnlyHere: buildDependentErrors.contains(error))
         }
     }
 

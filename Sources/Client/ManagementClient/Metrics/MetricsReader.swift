@@ -76,8 +76,8 @@ struct MetricsReader {
     mutating func finish(as name: String?) -> [QueueCounts.Entry] {
         if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
         for index in entries.indices { entries[index].node = name }
-        // Keep only the delivery counters of queues that are led elsewhere. A former leader of a quorum queue goes on
-        // reporting its last message counts for a while.
+        // For a queue that is led elsewhere, drop all figures except the delivery counters, because a former leader of
+        // a quorum queue goes on reporting its last message counts for a while.
         for index in followerIndices {
             let old = entries[index]
             entries[index] = QueueCounts.Entry(old.id, type: old.type)
@@ -104,6 +104,7 @@ struct MetricsReader {
             guard let (metric, labels) = Self.parseMetricName(rest) else { return }
             // An overlong line may have been truncated, so it is reported as unreadable.
             guard line.count <= Self.maxLineLength else { return record(metric, nil) }
+            // Names without escapes may contain quotation marks, so such labels are parsed by their known order.
             record(metric, hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
             // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
@@ -124,11 +125,12 @@ struct MetricsReader {
         }
     }
 
+    /// Stores the line's value (`labels.count`) as the Raft term of its queue.
     private mutating func recordTerm(_ labels: Labels) {
         // Skip the metadata store's line, which names no queue.
-        guard let vhost = labels.vhost?.text, let queue = labels.queue?.text, isAllowed(vhost: vhost),
-            terms.count < QueueCounts.maxSize
-        else { return }
+        guard let vhost = labels.vhost?.text, let queue = labels.queue?.text else { return }
+        let hasRoom = terms.count < QueueCounts.maxSize
+        guard isAllowed(vhost: vhost), hasRoom else { return }
         terms[QueueID(vhost: vhost, name: queue)] = labels.count
     }
 

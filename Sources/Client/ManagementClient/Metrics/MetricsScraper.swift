@@ -122,8 +122,9 @@ final class MetricsScraper: Sendable {
             for case .success(let transport) in addresses.guesses(from: management).map(transport(to:)) {
                 group.addTask {
                     defer { transport.shutdown() }
-                    // If no port has metrics, the caller relies on the list of nodes, which is slower.
+                    // A failure is ignored: without metrics, the caller relies on the list of nodes, which is slower.
                     let metrics = try? await Self.read(transport, with: MetricsReader(.raft, vhosts: nil), only: nil)
+                    // A node reports a Raft term for each quorum queue that has a member on it.
                     return metrics?.terms.keys.sorted() ?? []
                 }
             }
@@ -136,6 +137,7 @@ final class MetricsScraper: Sendable {
         _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
         vhosts: Set<ExactName>, only vhost: String?
     ) async -> [Result<NodeMetrics, Failure>] {
+        // RabbitMQ 3.10 does not escape the names in the labels of its metrics.
         let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
         let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310)
         let nodes = overview.listeningNodes
@@ -230,7 +232,11 @@ final class MetricsScraper: Sendable {
             method: .GET,
             path: "/metrics/detailed?" + reader.family.rawValue + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
             resource: "the metrics")
-        request.sink = { piece in sink.reader.withLock { reader in piece.withUnsafeReadableBytes { reader.read($0) } } }
+        request.sink = { piece in
+            sink.reader.withLock { reader in
+                piece.withUnsafeReadableBytes { bytes in reader.read(bytes) }
+            }
+        }
         let began = ContinuousClock.now
         do throws(EndpointError) {
             _ = try await transport.perform(request)
@@ -241,11 +247,10 @@ final class MetricsScraper: Sendable {
         let (reading, problem) = sink.reader.withLock { reader in
             let name = reader.node ?? node
             let entries = reader.finish(as: name)
-            return (
-                NodeMetrics(
-                    node: name, entries: entries, replyTime: replyTime, terms: reader.terms,
-                    writeAheadLog: reader.writeAheadLog), reader.problem
-            )
+            let metrics = NodeMetrics(
+                node: name, entries: entries, replyTime: replyTime, terms: reader.terms,
+                writeAheadLog: reader.writeAheadLog)
+            return (metrics, reader.problem)
         }
         if let problem { throw Failure(reason: "\(transport.address): \(problem)") }
         return reading

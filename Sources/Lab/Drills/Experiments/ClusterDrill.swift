@@ -68,8 +68,13 @@ struct ClusterDrill {
         let survivor = bench.running[0]
         let answerWhileDown = try await answer(about: queue, at: survivor)
         let client = try await bench.publisher(at: survivor)
-        let mandatoryAnswers = try await client.publishAndWait(100..<110, to: .init(exchange: exchange))
-        let plainAnswers = try await client.publishAndWait(110..<120, to: .init(exchange: exchange, isMandatory: false))
+        let countOfEachKind = 10
+        let mandatoryNumbers = Self.messageCount..<(Self.messageCount + countOfEachKind)
+        let plainNumbers = mandatoryNumbers.upperBound..<(mandatoryNumbers.upperBound + countOfEachKind)
+        let mandatoryAnswers = try await client.publishAndWait(
+            mandatoryNumbers, to: .init(exchange: exchange, isMandatory: true))
+        let plainAnswers = try await client.publishAndWait(
+            plainNumbers, to: .init(exchange: exchange, isMandatory: false))
         try await bench.restartAll()
         let recoveredNumbers = Set(try await bench.drain(queue, at: survivor))
         func confirmedButLost(_ answers: [DrillClient.Answer]) -> Int {

@@ -53,6 +53,7 @@ struct DurabilityDrill {
         } catch ClientError.refused(_, let text)
             where !testCase.isQueueDurable && text.contains("transient_nonexcl_queues")
         {
+            // RabbitMQ 4.3 may refuse transient queues. The case then has no `names`, and is reported as refused.
             return testCase
         }
         let exchange = try await bench.declareExchange(
@@ -66,6 +67,7 @@ struct DurabilityDrill {
     private func checkRestart() async throws -> Outcome {
         var cases: [Case] = []
         for number in 0..<8 { cases.append(try await prepare(number)) }
+        // The first node stays up longest, because it may serve the only management API that the user gave.
         for node in bench.nodes.reversed() { try await bench.crash(node) }
         try await bench.restartAll()
         var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
@@ -91,14 +93,15 @@ struct DurabilityDrill {
     /// kept, and a list of the survivors for the report.
     private func survival(of testCase: Case) async throws -> (lostItems: Int, transientKept: Int, text: String) {
         guard let names = testCase.names else { return (0, 0, "refused: no transient queues") }
-        let (hasExchange, count, isBound) = try await inspect(
+        let (hasExchange, queueLength, isBound) = try await inspect(
             exchange: names.exchange, queue: names.queue, isQueueDurable: testCase.isQueueDurable)
-        let messageCount = count ?? 0
+        let hasQueue = queueLength != nil
+        let messageCount = queueLength ?? 0
         let isBindingDurable = testCase.isExchangeDurable && testCase.isQueueDurable
         let areMessagesDurable = testCase.isQueueDurable && testCase.isPersistent
         let items: [(name: String, isDurable: Bool, survived: Bool)] = [
             ("exchange", testCase.isExchangeDurable, hasExchange),
-            ("queue", testCase.isQueueDurable, count != nil),
+            ("queue", testCase.isQueueDurable, hasQueue),
             ("binding", isBindingDurable, isBound),
             (messageCount.counting("message"), areMessagesDurable, messageCount > 0),
         ]
@@ -210,7 +213,8 @@ struct DurabilityDrill {
         await client.close()
         // Wait for the expiry before counting, because counting uses the queue and would keep it from expiring.
         if let expiryMilliseconds = arguments["x-expires"]?.integer {
-            try await Task.sleep(for: .milliseconds(expiryMilliseconds) * 2)
+            let expiryWithMargin = Duration.milliseconds(expiryMilliseconds) * 2
+            try await Task.sleep(for: expiryWithMargin)
         }
         return try await bench.count(queue, at: bench.first, becoming: expected)
     }

@@ -30,7 +30,8 @@ struct EndToEndDrill {
         try await bench.pauseBeforeCrashes()
         let canCrashNodes = bench.target.control != nil
         var crashes = Crashes()
-        try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
+        let middleNode = nodes[nodes.count / 2]
+        try await traffic.run(publishers: [bench.first, bench.last], consumers: [middleNode, bench.last]) {
             let end = ContinuousClock.now + bench.options.duration
             // The crashes come in rounds, so that even a short run has one of each kind.
             repeat {

@@ -7,8 +7,10 @@ struct PrefetchDrill {
     /// The run in progress, which provides the broker's nodes and clients and collects the results.
     let bench: DrillRun
 
-    /// The prefetch values whose rates are measured; 0 means no limit.
-    private static let prefetchValues = [1, 10, 100, 1000, 0]
+    /// The prefetch value that means no limit.
+    private static let unlimited = 0
+    /// The prefetch values whose rates are measured.
+    private static let prefetchValues = [1, 10, 100, 1000, unlimited]
     /// A prefetch is large enough if it reaches this fraction of the best measured rate.
     private static let goodEnoughShare = 0.95
 
@@ -32,7 +34,8 @@ struct PrefetchDrill {
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
         let firstDeliveries = try await newDeliveries(to: consumer, from: queue, atLeast: 10)
-        consumer.acknowledge(through: firstDeliveries[2])
+        let thirdDelivery = firstDeliveries[2]
+        consumer.acknowledge(through: thirdDelivery)
         let laterDeliveries = try await newDeliveries(to: consumer, from: queue, atLeast: 3)
         // Of the 100 messages, 10 + 3 should have been delivered, which leaves 87.
         let readyCount = try await consumer.count(queue)
@@ -65,7 +68,7 @@ struct PrefetchDrill {
             })
         figures["smallest_good_prefetch"] = smallestGoodPrefetch
         return Outcome(
-            measured: smallestGoodPrefetch == 0
+            measured: smallestGoodPrefetch == Self.unlimited
                 ? "Even a prefetch of 1,000 stays below 95 % of the unlimited rate."
                 : "The smallest prefetch with 95 % of the best rate is \(smallestGoodPrefetch.grouped).",
             figures: figures,
@@ -81,7 +84,8 @@ struct PrefetchDrill {
         let queue = try await bench.declareQueue("curve", on: bench.first)
         let publisher = try await bench.publisher(at: bench.first)
         // The backlog is 40,000 messages for each second of measuring time.
-        let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
+        let minBacklog = 2000
+        let backlog = max(minBacklog, (bench.options.measuring / .seconds(1) * 40_000).whole)
         var samples = Self.prefetchValues.map { _ in [Double]() }
         // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
         for round in 1...3 {
@@ -117,7 +121,7 @@ struct PrefetchDrill {
     private func checkConsumerMemory() async throws -> Outcome {
         let count = 10_000
         let bytes = 1000
-        let prefetches = [100, 0]
+        let prefetches = [100, Self.unlimited]
         var heldCounts: [Int] = []
         for prefetch in prefetches {
             let queue = try await bench.declareQueue("memory-\(prefetch)", on: bench.first)
@@ -125,7 +129,7 @@ struct PrefetchDrill {
                 0..<count, to: .init(key: queue, isPersistent: false, bodyBytes: bytes))
             let consumer = try await bench.connect(to: bench.first)
             try await consumer.consume(queue, prefetch: prefetch, acks: .byHand)
-            let expectedCount = prefetch == 0 ? count : prefetch
+            let expectedCount = prefetch == Self.unlimited ? count : prefetch
             heldCounts.append(try await newDeliveries(to: consumer, from: queue, atLeast: expectedCount).count)
         }
         let megabytes = heldCounts.map { (Double($0 * bytes) / 1e6).roundedText }
@@ -141,5 +145,5 @@ struct PrefetchDrill {
                 bars: heldCounts.map(Double.init)))
     }
 
-    private static func label(of prefetch: Int) -> String { prefetch == 0 ? "unlimited" : prefetch.grouped }
+    private static func label(of prefetch: Int) -> String { prefetch == unlimited ? "unlimited" : prefetch.grouped }
 }

@@ -9,6 +9,12 @@ struct QuorumDrill {
     let bench: DrillRun
 
     private static let messageCount = 500
+    /// How many messages are published to a queue that has lost its majority.
+    private static let countWithoutMajority = 100
+    /// The delivery limit of the queues that get a poison message.
+    private static let deliveryLimit: Int32 = 2
+    /// The limit counts only redeliveries, so it allows the first delivery as well.
+    private static let allowedDeliveries = Int(deliveryLimit) + 1
     /// How long the drill waits for confirms from a queue that has lost its majority.
     private static let observationTime = Duration.seconds(5)
     private static let needs: [DrillRun.Precondition] = [.nodes(3), .crashes]
@@ -24,11 +30,13 @@ struct QuorumDrill {
             needs: Self.needs, checkMinorityDown)
         try await bench.check(
             "With a majority down it stops: it confirms nothing, and loses nothing.",
-            did: "Had \(Self.messageCount) messages confirmed, \(bench.crashVerb) a majority, published 100 more, and "
-                + "started the nodes again.", needs: Self.needs, checkMajorityDown)
+            did: "Had \(Self.messageCount) messages confirmed, \(bench.crashVerb) a majority, published "
+                + "\(Self.countWithoutMajority) more, and started the nodes again.", needs: Self.needs,
+            checkMajorityDown)
         try await bench.check(
             "A message that crashes its consumers is dropped at the delivery limit, unless it is dead-lettered.",
-            did: "Let consumers die on one message in queues with a delivery limit of 2.", checkPoisonMessages)
+            did: "Let consumers die on one message in queues with a delivery limit of \(Self.deliveryLimit).",
+            checkPoisonMessages)
     }
 
     /// Declares a queue with a member on each node, and returns it with its leader.
@@ -67,7 +75,8 @@ struct QuorumDrill {
             traffic.beginOutage()
             try await bench.crash(leader)
             // Wait for more confirms than the old leader can have had in flight, so that some come from the new leader.
-            try await traffic.waitForConfirms(2 * Self.messageCount)
+            let confirmsAfterCrash = 2 * Self.messageCount
+            try await traffic.waitForConfirms(confirmsAfterCrash)
         }
         let ledger = traffic.ledger
         return Outcome(
@@ -86,7 +95,8 @@ struct QuorumDrill {
         // Crash the largest possible minority.
         for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
         let traffic = Traffic(bench, queue: queue)
-        try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
+        let secondRunningNode = bench.running[1]
+        try await traffic.run(publishers: [bench.first], consumers: [secondRunningNode]) {
             try await traffic.waitForConfirms(Self.messageCount)
         }
         let ledger = traffic.ledger
@@ -101,8 +111,9 @@ struct QuorumDrill {
         let (queue, _) = try await declareWithAllMembers("majority")
         let client = try await bench.publisher(at: bench.first)
         try await client.fill(0..<Self.messageCount, to: .queue(queue))
-        // Crash the smallest possible majority.
-        for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
+        // Crash just enough nodes to leave no majority: half of them, rounded up.
+        let crashCount = (bench.nodes.count + 1) / 2
+        for node in bench.nodes.suffix(crashCount).reversed() { try await bench.crash(node) }
         let runningCount = bench.running.count
         let (answers, symptom) = try await publishWithoutMajority(to: queue, with: client)
         await client.crash()
@@ -117,16 +128,16 @@ struct QuorumDrill {
             figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.messageCount - recovered])
     }
 
-    /// Publishes 100 messages to a queue that has lost its majority, and waits a limited time for the answers. Returns
-    /// those that came, and a clause for the report that says what the client saw.
+    /// Publishes to a queue that has lost its majority, and waits a limited time for the answers. Returns those
+    /// that came, and a clause for the report that says what the client saw.
     private func publishWithoutMajority(to queue: String, with client: DrillClient) async throws -> (
         answers: [DrillClient.Answer], symptom: String
     ) {
-        client.publish(Self.messageCount..<Self.messageCount + 100, to: .queue(queue))
+        client.publish(Self.messageCount..<Self.messageCount + Self.countWithoutMajority, to: .queue(queue))
         let deadline = ContinuousClock.now + Self.observationTime
         try await client.wait(for: "the observation to end") { seen in
             let isChannelClosed = seen.end != nil
-            return isChannelClosed || seen.answers.count >= 100 || .now > deadline
+            return isChannelClosed || seen.answers.count >= Self.countWithoutMajority || .now > deadline
         }
         let answers = client.takeAnswers()
         let symptom =
@@ -154,15 +165,16 @@ struct QuorumDrill {
             ("no dead-letter exchange", [:], 0), ("dead-letters at least once", deadLettering, 1),
         ]
         for (title, arguments, expectedDeadLetters) in cases {
-            let limitedArguments = arguments.with(["x-delivery-limit": .int32(2)])
+            let limitedArguments = arguments.with(["x-delivery-limit": .int32(Self.deliveryLimit)])
             let queue = try await declare("poison-\(expectedDeadLetters)", limitedArguments).queue
-            try await bench.publisher(at: bench.last).fill([0], to: .queue(queue))
+            let poisonMessageNumber = 0
+            try await bench.publisher(at: bench.last).fill([poisonMessageNumber], to: .queue(queue))
             let deliveries = try await crashConsumers(of: queue)
             let keptCount = try await bench.drain(queue, at: bench.last).count
             let deadLetterCount =
                 try await bench.count(deadLetterQueue, at: bench.last, becoming: expectedDeadLetters) ?? 0
-            // A delivery limit of 2 allows the first delivery and two redeliveries.
-            holds = holds && deliveries == 3 && keptCount == 0 && deadLetterCount == expectedDeadLetters
+            let leftAtLimit = deliveries == Self.allowedDeliveries && keptCount == 0
+            holds = holds && leftAtLimit && deadLetterCount == expectedDeadLetters
             table.rows.append([title] + [deliveries, keptCount, deadLetterCount].map(\.grouped))
         }
         return Outcome(
@@ -171,10 +183,10 @@ struct QuorumDrill {
             table: table)
     }
 
-    /// Lets up to three consumers in turn receive the queue's message and crash without an ack. Returns how many of
-    /// them received it.
+    /// Lets up to `allowedDeliveries` consumers in turn receive the queue's message and crash without an ack. Returns
+    /// how many of them received it.
     private func crashConsumers(of queue: String) async throws -> Int {
-        for crashes in 0..<3 {
+        for crashes in 0..<Self.allowedDeliveries {
             let consumer = try await bench.connect(to: bench.last)
             try await consumer.consume(queue, prefetch: 1, acks: .byHand)
             do {
@@ -184,6 +196,6 @@ struct QuorumDrill {
             }
             await consumer.crash()
         }
-        return 3
+        return Self.allowedDeliveries
     }
 }

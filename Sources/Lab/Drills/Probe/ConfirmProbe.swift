@@ -233,10 +233,11 @@ private final class ProbeRun: Sendable {
         } catch {
             return error
         }
-        let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
-        // Schedule the next call before checking for room, so that a full channel does not end the publishing.
+        let persistent = BasicProperties(deliveryMode: 2)
+        let template = PublishTemplate(exchange: "", routingKey: queue, properties: persistent)
         @Sendable func publishAndReschedule(_ channel: ClientChannel) {
             guard !state.value.isOver else { return }
+            // Schedule the next call before checking for room, so that a full channel does not end the publishing.
             channel.onLoop(atNextMultipleOf: ProbeReading.interval, publishAndReschedule)
             guard state.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
             let number = ledger.withLock { $0.publish() }

@@ -69,7 +69,7 @@ struct ProbeLedger: Sendable {
     mutating func confirm(_ number: Int, on route: Route, at now: Double) {
         totals.confirmed += 1
         // A message can be delivered before its confirm arrives.
-        let isUndelivered = undelivered[number] != nil
+        let isUndelivered = undelivered.keys.contains(number)
         if isUndelivered { undelivered[number] = now }
         routes[route.node][route.queue].confirm(at: now)
         queues[route.queue].confirm(at: now)
@@ -78,7 +78,9 @@ struct ProbeLedger: Sendable {
     /// Records a delivery. A message that was counted as lost is no longer lost, and a repeated delivery counts as a
     /// duplicate. Numbers that the probe has not published are ignored.
     mutating func deliver(_ number: Int) {
-        guard (1...max(1, published)).contains(number) else { return }
+        // A closed range cannot be empty, so it ends at 1 even before the first publish.
+        let publishedNumbers = 1...max(1, published)
+        guard publishedNumbers.contains(number) else { return }
         let isFirstDelivery = undelivered.removeValue(forKey: number) != nil || lostNumbers.remove(number) != nil
         if !isFirstDelivery { totals.duplicated += 1 }
     }

@@ -102,7 +102,7 @@ final class DrillClient: Sendable {
             // The channel may have ended since it was opened.
             if let failure = channel.failure { channel.onEnd?(failure) }
             channel.onCancel = { [weak self] _ in
-                self?.recordEnd(.refused(code: 404, text: "it has cancelled the consumer"))
+                self?.recordEnd(.refused(code: ReplyCode.notFound.rawValue, text: "it has cancelled the consumer"))
             }
         }
     }
@@ -201,9 +201,11 @@ final class DrillClient: Sendable {
 
     /// Publishes a message for each number, without waiting.
     func publish(_ numbers: some Collection<Int> & Sendable, to route: Route) {
+        let transientMode: UInt8 = 1
+        let persistentMode: UInt8 = 2
         let template = PublishTemplate(
             exchange: route.exchange, routingKey: route.key, mandatory: route.isMandatory,
-            properties: BasicProperties(deliveryMode: route.isPersistent ? 2 : 1))
+            properties: BasicProperties(deliveryMode: route.isPersistent ? persistentMode : transientMode))
         channel.onLoop { [self] channel in
             var body = [UInt8](repeating: 0, count: max(route.bodyBytes, MemoryLayout<Int>.size))
             for number in numbers {

@@ -328,8 +328,9 @@ extension DrillRun {
     /// Runs the restarts concurrently, and removes each node from the list of down nodes once its restart has
     /// succeeded.
     private func restart(_ downNodes: [DrillNode], with control: any NodeControl) async throws {
+        let lastCrashedFirst = downNodes.reversed()
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for node in downNodes.reversed() {
+            for node in lastCrashedFirst {
                 group.addTask {
                     try await control.restart(node)
                     self.state.withLock { $0.down.removeAll { $0 == node } }

@@ -16,7 +16,8 @@ extension DrillRun {
         var generator = LoadGenerator(uri: first.uri, plan: plan)
         generator.prefix = prefix
         let report = try await generator.run()
-        return Double(report.confirmed) / max(report.seconds, 1e-6)
+        let smallestDivisor = 1e-6
+        return Double(report.confirmed) / max(report.seconds, smallestDivisor)
     }
 
     /// Measures the rate of a publisher that waits for all confirms of each batch.

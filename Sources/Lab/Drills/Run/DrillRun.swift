@@ -218,6 +218,7 @@ final class DrillRun: Sendable {
     private func checkForAlarm() async throws {
         _ = try await withConnection(to: first) { client in
             try await client.selectConfirms()
+            // No queue is named with the prefix alone.
             let missingQueue = prefix
             return try await client.publishAndWait([0], to: .queue(missingQueue))
         }
@@ -252,6 +253,7 @@ final class DrillRun: Sendable {
         } catch {
             note(problem: "Queues, exchanges and policies named \(prefix)* may be left behind: \(error)")
         }
+        // Close any connections that the clean-up itself has left open.
         await closeClients()
         updateReport { $0.finish() }
         return state.withLock { $0.report }

@@ -182,7 +182,7 @@ final class Traffic: Sendable {
                 if let end = client.end { throw end }
                 // Reconnect after a timeout, and also after a nack or a return: once a node is lost, some channels of
                 // RabbitMQ 3.10 refuse every message, while a new channel works.
-                let areAllConfirmed = answers.confirmed == answers.count
+                let areAllConfirmed = answers.allSatisfy { $0.kind == .confirmed }
                 guard areAllConfirmed, .now - answeredAt < Self.confirmTimeout else {
                     throw DrillError.late("a confirm", Self.confirmTimeout)
                 }

@@ -112,6 +112,7 @@ struct DeliveryAudit: Sendable {
 
     /// Counts overdue messages as lost.
     mutating func countOverdue(at now: UInt64) {
+        // The ledgers use a clock that runs only while a consumer is attached.
         let attachedTime = attachedTime(by: now)
         // Without a consumer, it is normal that nothing is delivered.
         let silenceLimit: UInt64 = consumerCount > 0 ? Self.drainPatience : .max

@@ -78,7 +78,7 @@ struct DemoClock {
 
     /// Advances this clock to the monotonic time `now`, and returns the total running time. Both are in milliseconds.
     mutating func advance(to now: UInt64) -> UInt64 {
-        let elapsed = now - min(now, lastReading)
+        let elapsed = now > lastReading ? now - lastReading : 0
         runningTime += min(elapsed, Self.maxStep)
         lastReading = max(now, lastReading)
         return runningTime

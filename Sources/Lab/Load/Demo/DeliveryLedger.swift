@@ -51,8 +51,9 @@ struct DeliveryLedger: Sendable {
     /// Starts tracking a new message, and returns its number.
     mutating func publish() -> UInt64 {
         if entries.count == maxEntries { forgetOldest() }
+        let number = nextNumber
         entries.append(Entry())
-        return nextNumber - 1
+        return number
     }
 
     /// Stops checking the oldest message.
@@ -185,7 +186,8 @@ struct DeliveryLedger: Sendable {
     }
 
     /// Counts overdue confirmed messages as lost, oldest first. A message is overdue `afterGap` milliseconds after a
-    /// later message has overtaken it, or once nothing has been delivered for `afterSilence` milliseconds.
+    /// later message has overtaken it, or once nothing has been delivered for `afterSilence` milliseconds. An
+    /// `afterSilence` of 0 means that the audit is ending.
     mutating func countLosses(at attachedTime: UInt64, afterGap: UInt64, afterSilence: UInt64) {
         while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
             // The wait starts at the message's confirm at the earliest.
@@ -212,6 +214,7 @@ struct DeliveryLedger: Sendable {
 
     /// Stops expecting the undelivered messages, including those that are not confirmed yet.
     mutating func stopExpectingDeliveries() {
+        // `settle` uses this number to write off the messages that are confirmed later.
         firstExpectedNumber = nextNumber
         for index in 0..<entries.count where entries[offset: index].outcome == .confirmed {
             if !entries[offset: index].isDelivered { undeliveredCount -= 1 }

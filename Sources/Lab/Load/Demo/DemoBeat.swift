@@ -37,7 +37,8 @@ final class DemoBeat: Sendable {
     /// `quickLinger` afterwards.
     func set(isWatched: Bool) {
         state.withLock { state in
-            if state.isWatched { state.quickUntil = .now + Self.quickLinger }
+            let wasWatched = state.isWatched
+            if wasWatched { state.quickUntil = .now + Self.quickLinger }
             state.isWatched = isWatched
         }
     }

@@ -143,6 +143,7 @@ struct DemoPublisher: Sendable {
             channel.ask(TxCommit()) { [self] reply in
                 isCommitting = false
                 guard case .success = reply else { return }
+                // Nothing is published during a commit, so it covers every publish so far.
                 lastSettledTag = lastPublishedTag
                 settle(through: lastNumber, isConfirmed: true)
             }

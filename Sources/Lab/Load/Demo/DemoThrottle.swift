@@ -47,6 +47,7 @@ struct DemoThrottle {
         // Until a confirm has arrived, the broker's delay is unknown, so extend the period.
         guard loads[.confirm] != nil, let worstLoad = loads.values.max() else { return }
         loads = [:]
+        // A load is a delay divided by its limit.
         let wasLimitExceeded = worstLoad > 1
         let wasQuiet = worstLoad <= Self.maxLoadToRecover
         slowPeriods = wasLimitExceeded ? slowPeriods + 1 : 0

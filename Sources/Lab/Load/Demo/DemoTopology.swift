@@ -26,7 +26,7 @@ struct DemoTopology: Sendable {
     }
 
     /// Declares a flow's objects, preferably through its home node. Returns the broker's error text if one of them
-    /// exists with different settings, and otherwise nil.
+    /// exists with different settings, and otherwise nil. After any other failure, `once` tries again.
     private func conflict(declaring flow: DemoFlow) async -> String? {
         let conflict = Mutex<String?>(nil)
         let line = DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group)

@@ -197,7 +197,8 @@ package struct DemoWorkload: Sendable {
                         body.withUnsafeBytes { channel.publish(template, body: $0) }
                     }
                 }
-                try await Task.sleep(for: DemoBeat.calm * beat.slowdown)
+                let pauseBetweenRounds = DemoBeat.calm * beat.slowdown
+                try await Task.sleep(for: pauseBetweenRounds)
             }
         }
         defer { ticking.cancel() }

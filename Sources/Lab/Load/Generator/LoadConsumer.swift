@@ -106,7 +106,8 @@ private final class ConsumerSession {
     /// Counts a delivery, records its latency from the publish time in its body, and acknowledges once a batch is full.
     private func recordDelivery(_ delivery: ClientChannel.Delivery) {
         // Read the clock once for all deliveries of one socket read.
-        if readTime == 0 { readTime = DispatchTime.now().uptimeNanoseconds }
+        let isFirstOfRead = readTime == 0
+        if isFirstOfRead { readTime = DispatchTime.now().uptimeNanoseconds }
         if delivery.body.count >= LoadPlan.timestampBytes {
             let publishTime = delivery.body.loadUnaligned(as: UInt64.self)
             latency.record(nanoseconds: readTime > publishTime ? readTime - publishTime : 0)

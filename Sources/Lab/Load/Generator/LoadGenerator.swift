@@ -80,7 +80,8 @@ package struct LoadGenerator: Sendable {
             round.connections.append(connection)
             round.consumers.append(try await startConsumer(number, of: queues, on: connection))
         }
-        let properties = BasicProperties(deliveryMode: plan.isPersistent ? 2 : nil)
+        let persistentDeliveryMode: UInt8 = 2
+        let properties = BasicProperties(deliveryMode: plan.isPersistent ? persistentDeliveryMode : nil)
         let templates = queues.names.map { PublishTemplate(routingKey: $0, properties: properties) }
         for number in 0..<plan.publishers {
             try Task.checkCancellation()
@@ -113,7 +114,8 @@ package struct LoadGenerator: Sendable {
         let consumer = LoadConsumer(plan: plan, channel: channel, on: connection.eventLoop)
         await consumer.attach()
         let consumerQueues = queues.names(ofConsumer: number, of: plan.consumers)
-        try await channel.call(all: consumerQueues.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
+        let acksAutomatically = plan.ackBatch == 0
+        try await channel.call(all: consumerQueues.map { BasicConsume(queue: $0, noAck: acksAutomatically) })
         return consumer
     }
 }

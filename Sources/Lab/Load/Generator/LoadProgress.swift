@@ -27,8 +27,11 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
         next.published = published
         next.consumed = consumed
         guard seconds > 0 else { return next }
-        next.publishRate = Double(published - min(published, self.published)) / seconds
-        next.consumeRate = Double(consumed - min(consumed, self.consumed)) / seconds
+        func rate(from earlier: UInt64, to later: UInt64) -> Double {
+            later > earlier ? Double(later - earlier) / seconds : 0
+        }
+        next.publishRate = rate(from: self.published, to: published)
+        next.consumeRate = rate(from: self.consumed, to: consumed)
         return next
     }
 

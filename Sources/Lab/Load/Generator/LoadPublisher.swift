@@ -184,15 +184,15 @@ private final class PublisherSession {
     private func publish(_ count: Int, at now: UInt64) {
         if plan.bodyBytes >= LoadPlan.timestampBytes { body.storeBytes(of: now, as: UInt64.self) }
         let payload = UnsafeRawBufferPointer(rebasing: body[..<plan.bodyBytes])
-        var number = published
+        var publishedSoFar = published
         for _ in 0..<count {
-            if plan.confirmWindow > 0 { publishTimes[Int(number % UInt64(plan.confirmWindow))] = now }
+            if plan.confirmWindow > 0 { publishTimes[Int(publishedSoFar % UInt64(plan.confirmWindow))] = now }
             channel.publish(templates[nextTemplate], body: payload)
             nextTemplate = nextTemplate + 1 == templates.count ? 0 : nextTemplate + 1
-            number += 1
+            publishedSoFar += 1
         }
         limiter?.advance(count)
-        totals.published.store(number, ordering: .relaxed)
+        totals.published.store(publishedSoFar, ordering: .relaxed)
         totals.lastEvent.store(now, ordering: .relaxed)
         guard plan.transactionSize > 0 else { return }
         if uncommittedCount == 0 { transactionBegin = now }
@@ -268,6 +268,7 @@ private final class PublisherSession {
         var newlySettled: UInt64 = 0
         for settledTag in tags where !confirmedOutOfOrder.contains(settledTag) {
             newlySettled += 1
+            // Delivery tags start at 1, but the slots of the ring buffer start at 0.
             let publishTime = publishTimes[Int((settledTag - 1) % UInt64(plan.confirmWindow))]
             latency.record(nanoseconds: now > publishTime ? now - publishTime : 0)
         }

@@ -9,6 +9,8 @@ struct LoadRound {
     private static let checkInterval = Duration.milliseconds(2)
     /// While draining, progress is reported after this many checks, which is about once a second.
     private static let checksPerProgress = 500
+    private static let nanosecondsPerSecond = 1e9
+    private static let microsecondsPerSecond = 1e6
 
     let plan: LoadPlan
     /// The broker's address, as "HOST:PORT".
@@ -50,16 +52,17 @@ struct LoadRound {
         let cpuAfter = serverProcess.flatMap(ProcessTime.seconds)
         for connection in connections { await connection.close() }
 
-        let publishingSeconds = Double(stopTime - begin) / 1e9
+        let publishingSeconds = Double(stopTime - begin) / Self.nanosecondsPerSecond
         var report = LoadReport(
             plan: plan, broker: broker, product: product, published: published,
             confirmed: publishers.reduce(0) { $0 + $1.confirmed }, refused: publishers.reduce(0) { $0 + $1.refused },
-            consumed: consumed, seconds: Double(lastEventTime - begin) / 1e9,
+            consumed: consumed, seconds: Double(lastEventTime - begin) / Self.nanosecondsPerSecond,
             publishRate: Double(publishedInTime) / publishingSeconds,
             consumeRate: Double(consumedInTime) / publishingSeconds)
         await addLatencies(to: &report)
         if let cpuBefore, let cpuAfter, published > 0 {
-            report.serverMicrosecondsPerMessage = (cpuAfter - cpuBefore) * 1e6 / Double(published)
+            let cpuMicroseconds = (cpuAfter - cpuBefore) * Self.microsecondsPerSecond
+            report.serverMicrosecondsPerMessage = cpuMicroseconds / Double(published)
         }
         return report
     }
@@ -68,9 +71,10 @@ struct LoadRound {
     private func waitForPlannedTime(from begin: UInt64, checkingEvery interval: Duration, progress: () -> Void)
         async throws
     {
-        let end = begin + UInt64(plan.seconds * 1e9)
+        let end = begin + UInt64(plan.seconds * Self.nanosecondsPerSecond)
         while DispatchTime.now().uptimeNanoseconds < end {
             let now = DispatchTime.now().uptimeNanoseconds
+            // The end may have passed since the check above, and the unsigned subtraction would then trap.
             let timeLeft = Duration.nanoseconds(Int64(now < end ? end - now : 0))
             try await Task.sleep(for: min(timeLeft, interval))
             progress()
@@ -137,7 +141,8 @@ struct LoadRound {
         /// Returns the progress for these totals, with the rates since the previous call.
         mutating func measure(_ phase: LoadProgress.Phase, published: UInt64, consumed: UInt64) -> LoadProgress {
             let now = DispatchTime.now().uptimeNanoseconds
-            latest = latest.next(phase, published: published, consumed: consumed, seconds: Double(now - time) / 1e9)
+            let seconds = Double(now - time) / LoadRound.nanosecondsPerSecond
+            latest = latest.next(phase, published: published, consumed: consumed, seconds: seconds)
             time = now
             return latest
         }
