@@ -14,7 +14,7 @@ struct DurabilityWaiter {
         /// Tells a Raft replica that its records are durable.
         case raft(RaftReplica, RaftDurability)
         /// Lets a mirror acknowledge an operation to its leader.
-        case mirrored(Mirror, session: UInt64, operation: UInt64)
+        case mirrored(Mirror, generation: UInt64, operation: UInt64)
         /// Reports that a message which a mirrored queue has dead-lettered is on disk.
         case deadLetter(MirroredDeadLetter)
     }
@@ -32,7 +32,7 @@ extension DurabilityWaiter.Event {
         case .commit(let end): end.durable(in: node)
         case .posted(let outbox, let number): outbox.markDurable(upTo: number)
         case .raft(let replica, let event): replica.handleDurable(event)
-        case .mirrored(let mirror, let session, let operation): mirror.durable(session, operation)
+        case .mirrored(let mirror, let generation, let operation): mirror.durable(generation, operation)
         case .deadLetter(let letter): letter.stepEnded(isDone: true)
         }
     }

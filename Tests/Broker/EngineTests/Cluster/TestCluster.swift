@@ -56,6 +56,8 @@ final class TestCluster {
     private var delays: [[UInt32]: UInt64] = [:]
     /// Whether a disk may sync; called for each disk at every step.
     var isSyncDue: () -> Bool = { true }
+    /// The number of a node whose disk does not sync at all.
+    var stalledDisk: UInt32?
 
     /// Node numbers, from 1.
     let numbers: ClosedRange<Int>
@@ -246,7 +248,7 @@ final class TestCluster {
             var ticks = 0
             while node.tick(now: now).hasMore, ticks < 100 { ticks += 1 }
             member.disk.answerReads()
-            if isSyncDue(), member.disk.sync() { _ = node.tick(now: now) }
+            if isSyncDue(), member.number != stalledDisk, member.disk.sync() { _ = node.tick(now: now) }
         }
     }
 

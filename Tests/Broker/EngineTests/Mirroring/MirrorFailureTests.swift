@@ -334,6 +334,45 @@ struct MirrorFailureTests {
         #expect(try cluster.drain(cluster.client(3), "m") == ["m0", "m1"])
     }
 
+    @Test("a write that a slow disk finishes after a failover does not count for the new leader")
+    func slowDiskDuringFailover() throws {
+        // With five nodes, the others can promote a mirror without the slow one.
+        let cluster = try TestCluster(nodes: 5)
+        // Node 2 first opens one session for another queue. Its next session, with node 3, then has the same number as
+        // the one that node 1 has with node 3.
+        try cluster.mirror(on: [2, 4])
+        #expect(cluster.ask(try cluster.client(2), QueueDeclare(queue: "more", durable: true)) == "queue.declare-ok")
+        #expect(cluster.settle())
+        let placement: FieldTable = [
+            "ha-mode": .string("nodes"), "ha-params": .array((1...3).map { .string("warren\($0)@localhost") }),
+        ]
+        let policy = Policy(name: "own", pattern: "^m$", priority: 1, definition: placement)
+        try cluster.change(1, .setPolicy(virtualHost: "/", policy))
+        let oldClient = try cluster.client(1)
+        #expect(cluster.ask(oldClient, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
+        #expect(cluster.settle())
+
+        cluster.stalledDisk = 3
+        oldClient.publish(20)
+        cluster.run(20)
+        cluster.crash(1)
+        #expect(cluster.run { (try? cluster.queue("m", on: 2).home?.node) == 2 })
+        cluster.run(50)
+        cluster.stalledDisk = nil
+        cluster.run(200)
+        #expect(try cluster.inSync("m", on: 2) == [3])
+
+        let client = try cluster.client(2)
+        #expect(cluster.ask(client, ConfirmSelect()) == "confirm.select-ok")
+        client.forgetFrames()
+        cluster.stalledDisk = 3
+        client.publish(1)
+        cluster.run(50)
+        #expect(client.confirmed.acks.isEmpty)
+        cluster.stalledDisk = nil
+        #expect(cluster.run(50) { client.confirmed.acks == [1] })
+    }
+
     @Test("what does not survive a node survives in a mirror")
     func transient() throws {
         let cluster = try TestCluster.mirroring(durable: false)

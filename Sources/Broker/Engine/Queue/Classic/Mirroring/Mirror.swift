@@ -26,6 +26,9 @@ final class Mirror {
     private unowned(unsafe) let mirrors: Mirrors
     private var leader: UInt32 = 0
     private var header = MirrorHeader(epoch: 0, session: 0, index: 0)
+    /// Changes whenever a session begins or ends. The session's own number cannot tell sessions apart, because two
+    /// leaders may choose the same one.
+    private var generation: UInt64 = 0
     private var assembly: Assembly?
     private var lastApplied: UInt64 = 0
     /// The last operation that may be acknowledged, because it is on disk or need not be.
@@ -49,6 +52,7 @@ final class Mirror {
     /// Ends the session. Nothing more is acknowledged, not even writes that the disk completes later.
     func end() {
         abandon()
+        generation += 1
         header = MirrorHeader(epoch: 0, session: 0, index: 0)
     }
 
@@ -82,6 +86,7 @@ final class Mirror {
     /// reports the ones that it lacks. A new mirror starts empty. Both may write to the journal, so the acknowledgement
     /// waits for the disk.
     private func begin(_ begin: MirrorBegin) {
+        generation += 1
         lastApplied = begin.operation
         lastSafe = 0
         pendingDiskWaits = 0
@@ -179,12 +184,12 @@ final class Mirror {
         guard hasUnawaitedWrites || pendingDiskWaits > 0 else { return markSafe(lastApplied) }
         hasUnawaitedWrites = false
         pendingDiskWaits += 1
-        node.store.whenDurable(.mirrored(self, session: header.session, operation: lastApplied))
+        node.store.whenDurable(.mirrored(self, generation: generation, operation: lastApplied))
     }
 
-    /// Called when everything up to `operation` is on disk. Ignored if `session` has ended meanwhile.
-    func durable(_ session: UInt64, _ operation: UInt64) {
-        guard session == header.session else { return }
+    /// Called when everything up to `operation` is on disk. Ignored if the session has ended meanwhile.
+    func durable(_ generation: UInt64, _ operation: UInt64) {
+        guard generation == self.generation else { return }
         pendingDiskWaits -= 1
         markSafe(operation)
     }
