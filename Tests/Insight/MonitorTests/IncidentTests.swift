@@ -292,3 +292,31 @@ func heldLists() throws {
     }
     #expect(repeated == [false, true, false])
 }
+
+@Test("an upgrade that is first seen while lists are held makes the monitor read the capabilities afterwards")
+func upgradeWhileListsAreHeld() {
+    var upgradedSeeds: [UInt64] = []
+    for seed in UInt64(0)..<6 {
+        var console = SimulatedConsole(seed: seed)
+        func run(whileHeld isHeld: Bool) {
+            var time = console.now
+            while console.core.cluster.precautions.suspendsLists == isHeld, time < console.history.end {
+                time += 0.1
+                console.run(until: time)
+            }
+        }
+        console.nodeVersion = "4.2.0"
+        run(whileHeld: false)
+        guard console.core.state.releases == ["4.2.0"] else { continue }
+        console.nodeVersion = "4.3.6"
+        let requestsBefore = console.capabilityRequests
+        run(whileHeld: true)
+        console.run(until: console.history.end)
+        guard console.core.state.releases == ["4.3.6"], !console.core.cluster.precautions.suspendsLists else {
+            continue
+        }
+        upgradedSeeds.append(seed)
+        #expect(console.capabilityRequests > requestsBefore, "seed \(seed)")
+    }
+    #expect(!upgradedSeeds.isEmpty)
+}

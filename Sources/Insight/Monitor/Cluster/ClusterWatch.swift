@@ -58,7 +58,7 @@ struct ClusterWatch: Sendable {
     private var membersReadAt: Duration?
     /// What the broker reported about its product and capabilities while its first overview was stalled.
     private var identity: EndpointCapabilities?
-    /// Whether the last list of nodes showed other versions than the one before. The next plan then reconnects.
+    /// Whether the nodes' versions have changed, and the monitor has not yet reconnected because of that.
     private var hasSeenUpgrade = false
     /// Until this time the statistics may count a queue twice (see ``recountTime``).
     private var recountUntil = Duration.zero
@@ -114,7 +114,9 @@ struct ClusterWatch: Sendable {
     mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
         var plan = Plan()
         // An upgraded broker may have other capabilities, so reconnect to the same endpoint to read them again.
-        if exchange(&hasSeenUpgrade, with: false) {
+        // That request could hang while lists are suspended, so it waits until they are resumed.
+        if hasSeenUpgrade, !precautions.suspendsLists {
+            hasSeenUpgrade = false
             contact.switchEndpoint(to: contact.endpoint)
             plan.startsOver = true
         }
@@ -390,8 +392,7 @@ struct ClusterWatch: Sendable {
         guard !isStray else { return }
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
         let areReleasesKnown = !previousReleases.isEmpty && !state.releases.isEmpty
-        // An upgrade makes the monitor request the capabilities again, which could hang while lists are suspended.
-        hasSeenUpgrade = areReleasesKnown && previousReleases != state.releases && !precautions.suspendsLists
+        if areReleasesKnown, previousReleases != state.releases { hasSeenUpgrade = true }
         state.history.record(nodes: nodes, at: now)
     }
 

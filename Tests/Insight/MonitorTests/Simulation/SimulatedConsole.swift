@@ -41,6 +41,10 @@ struct SimulatedConsole: CustomStringConvertible {
     private var wakeAt: Double?
     /// What the monitor has requested while it held the lists.
     private(set) var sentWhileHeld: Set<Query> = []
+    /// How often the monitor has requested the capabilities.
+    private(set) var capabilityRequests = 0
+    /// Replaces the version of every node in the list of nodes.
+    var nodeVersion: String?
     private var turn = 0
 
     init(seed: UInt64) {
@@ -107,6 +111,7 @@ struct SimulatedConsole: CustomStringConvertible {
         wakeAt = output.wakeAt.map { start + $0 / .seconds(1) + 0.001 }
         for request in output.requests {
             if core.cluster.precautions.suspendsLists { sentWhileHeld.insert(request.query) }
+            if request.query == .capabilities { capabilityRequests += 1 }
             let reply = answer(request.query)
             pending.append((reply.at, .finished(request.id, reply.result)))
         }
@@ -136,7 +141,13 @@ struct SimulatedConsole: CustomStringConvertible {
         switch query {
         case .capabilities: return send(to: node, history.overview).map { _ in .capabilities(broker) }
         case .overview: return send(to: node, history.overview).map(Answer.overview)
-        case .nodes: return send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden).map(Answer.nodes)
+        case .nodes:
+            let reply = send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden)
+            return reply.map { [nodeVersion] nodes in
+                var nodes = nodes
+                for index in nodes.indices { nodes[index].version = nodeVersion ?? nodes[index].version }
+                return .nodes(nodes)
+            }
         case .queues: return send(to: node, history.queues).map { .queues(Page(whole: $0)) }
         case .leadership(let ids):
             return send(to: node, history.queues).map { listed in
