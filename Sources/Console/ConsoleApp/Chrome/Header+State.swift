@@ -137,7 +137,8 @@ extension Header {
         let monitor = state.monitor
         let verdict = state.verdict
         let isShort = brevity.omits(.words)
-        let nodeProblems = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
+        // A node's other problems, such as an expiring certificate, are counted like those of a queue.
+        let nodeProblems = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node && $0.kind.isOfCluster }
         let isAnswering = monitor.status == .live || monitor.status == .stale
         // Nodes that are polled individually can reveal problems even while the endpoint does not answer.
         let knowsNodeProblems = monitor.cluster.isAsked && !nodeProblems.isEmpty

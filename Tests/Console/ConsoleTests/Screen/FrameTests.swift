@@ -189,6 +189,20 @@ func alarms() throws {
     #expect(state.lines[0].contains("nodes 2/3") && state.lines[0].contains("✖ rabbit@mq-2 down"))
 }
 
+@Test("a warning about a node is counted once in the header, and is not called a partition")
+func nodeWarning() throws {
+    var monitor = Fixture.monitor(queues: [])
+    var examiner = Examiner()
+    examiner.certificates = [ExpiringCertificate(node: "rabbit@mq-2", port: 5671, file: "server.pem", expiresAt: nil)]
+    examiner.examine(&monitor)
+    let settings = ConsoleSettings(themes: try Fixture.themes.get())
+    var state = ConsoleState(settings: settings, monitor: monitor, size: Size(columns: 160, rows: 24), panel: .queues)
+    _ = state.update(.tick, at: monitor.time)
+    #expect(state.alarms == ["certificate-expires rabbit@mq-2"])
+    #expect(state.lines[0].contains("nodes 3/3") && state.lines[0].contains("▲ 1 warning"))
+    #expect(!state.lines[0].contains("partition"))
+}
+
 @Test("a paused console says so, with the age of its figures")
 func frozen() throws {
     let state = try Fixture.console(monitor: Fixture.monitor { $0.isPaused = true })

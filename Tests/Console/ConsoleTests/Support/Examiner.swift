@@ -9,6 +9,8 @@ import WarrenPanelKit
 struct Examiner {
     private var diagnosis = Diagnosis()
     private var examinedAt: Seconds?
+    /// What the broker reports as expiring.
+    var certificates: [ExpiringCertificate] = []
 
     mutating func examine(_ monitor: inout MonitorState) {
         monitor.takeNodeStates()
@@ -85,7 +87,7 @@ struct Examiner {
             .connections(monitor.connections.value?.items ?? []),
             .consumers(consumers), .channels(channels), .limits(vhosts: [], users: []), .shovels([]),
             .federationLinks([]),
-            .streamReaders([]), .streamPublishers([]), .logins([]), .certificates([]),
+            .streamReaders([]), .streamPublishers([]), .logins([]), .certificates(certificates),
         ]
     }
 }
