@@ -83,7 +83,8 @@ struct DurabilityDrill {
             lostItems == 0
             ? "Everything durable came back." : "\(lostItems.counting("durable item")) did not come back."
         let transientText =
-            transientKept == 0 ? " Nothing transient did." : " So did some transient items; do not rely on that."
+            transientKept == 0
+            ? " Nothing transient came back." : " Some transient items came back; do not rely on that."
         return Outcome(
             holds: lostItems == 0, durableText + transientText,
             figures: ["lost": lostItems, "transient_kept": transientKept], table: table)

@@ -78,9 +78,7 @@ struct ProbeLedger: Sendable {
     /// Records a delivery. A message that was counted as lost is no longer lost, and a repeated delivery counts as a
     /// duplicate. Numbers that the probe has not published are ignored.
     mutating func deliver(_ number: Int) {
-        // A closed range cannot be empty, so it ends at 1 even before the first publish.
-        let publishedNumbers = 1...max(1, published)
-        guard publishedNumbers.contains(number) else { return }
+        guard number >= 1, number <= published else { return }
         let isFirstDelivery = undelivered.removeValue(forKey: number) != nil || lostNumbers.remove(number) != nil
         if !isFirstDelivery { totals.duplicated += 1 }
     }
