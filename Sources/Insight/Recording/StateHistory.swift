@@ -102,7 +102,7 @@ package struct StateHistory: Sendable {
         let queues = items == lastQueues ? earlierQueues : CompactQueue.compacting(items, reusing: earlierQueues)
         lastQueues = items
         lastClusterLog = state.clusterLog
-        removeSeparatelyStoredParts(from: &state)
+        reduceForStorage(&state)
         // Only the new moment and the two before it keep their signals, which are the answers of individual nodes. Only
         // a recording in progress reads them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
@@ -111,13 +111,15 @@ package struct StateHistory: Sendable {
         while totalSize > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
     }
 
-    /// Removes what a moment stores in compact form, or what can be rebuilt from earlier moments.
-    private func removeSeparatelyStoredParts(from state: inout MonitorState) {
+    /// Removes what a moment stores in compact form, or what can be rebuilt from earlier moments. Of the cluster log,
+    /// only the precision and the current state of the cluster are kept.
+    private func reduceForStorage(_ state: inout MonitorState) {
+        var reducedLog = ClusterLog()
+        reducedLog.precision = state.clusterLog.precision
+        reducedLog.cluster = state.clusterLog.cluster
+        state.clusterLog = reducedLog
         state.history = History()
-        state.clusterLog = ClusterLog()
         state.timeline.value = nil
-        state.clusterLog.precision = lastClusterLog.precision
-        state.clusterLog.cluster = lastClusterLog.cluster
         state.queues.value?.items = []
         // A moment shows only the page of queues that is in `Moment.queues`, so it needs no counts of the others.
         state.counted?.counts.entries = []

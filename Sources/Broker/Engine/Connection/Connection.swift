@@ -16,7 +16,7 @@ package final class Connection {
     /// Where the client reached this node, as text; empty for a client in this process.
     let local: String
     let connectedAt: Instant
-    /// Whether the client is on this machine.
+    /// The user `guest` may log in only if this is true.
     let isFromThisMachine: Bool
     /// Nil for a connection without TLS. The owner of the socket sets it before it passes any bytes.
     package var tls: ClientTLS?

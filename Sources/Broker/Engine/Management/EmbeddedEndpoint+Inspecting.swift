@@ -22,7 +22,8 @@ extension EmbeddedEndpoint {
     /// - Throws: `notFound` if there is no such queue or exchange; `unreachable` if the node has stopped.
     package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
         if case .all(let vhost) = scope { return try await allBindings(vhost) }
-        // A plain nil reply would mean that the node has stopped, so "no such object" is sent as `.some(nil)`.
+        // `ask` takes a nil reply to mean that the node has stopped, and throws. The reply is therefore wrapped in
+        // `.some`, so only the inner optional of `answer` can be nil, which means that there is no such object.
         let answer: [BindingInfo]?? = try await ask { node, reply in reply(.some(node.bindings(scope))) }
         guard case .some(.some(let bindings)) = answer else {
             switch scope {

@@ -202,7 +202,8 @@ enum MessageRecord {
         record.storeBytes(of: chunk, toByteOffset: chunkOffset(of: index, shape), as: Chunk.self)
     }
 
-    /// The offset within the record of a chunk's entry in the chunk table, which follows the body's id.
+    /// Where entry `index` of the chunk table begins, in bytes from the start of the message's record. The table
+    /// follows the body's id.
     private static func chunkOffset(of index: Int, _ shape: Shape) -> Int {
         shape.bodyOffset + bodyIDBytes + index * MemoryLayout<Chunk>.stride
     }

@@ -345,8 +345,8 @@ final class MessageStore {
     private func write() {
         isFlushDue = false
         guard let (storage, batch) = journal.beginFlush() else { return }
-        // The open run of confirms, if any, is the last waiter. If its records are in this batch, later publishes must
-        // start a new run.
+        // `openRun` lets consecutive publishes share the last waiter for their confirms. Once that waiter's records are
+        // being written, no more publishes may join it, or its confirms would have to wait for the next write too.
         if let lastWaiter = waiters.last, lastWaiter.position <= journal.written { openRun = nil }
         // Retain the node until the write completes. A weak reference would slow down all reference counting on the
         // node.

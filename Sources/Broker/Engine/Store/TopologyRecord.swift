@@ -1,9 +1,9 @@
 internal import WarrenAMQP
 internal import WarrenManagementModel
 
-/// A change of the topology as a record of the journal.
+/// A change of the topology as a record of the journal. The table gives the offset of each field.
 ///
-///     0   index            8 bytes   in the metadata
+///     0   index            8 bytes   the number of this change in the order of all metadata changes
 ///     8   kind             1 byte
 ///     9   the parts, as in AMQP (§4.2.5): names as short strings, arguments as field tables, flags as bytes
 enum TopologyRecord {

@@ -553,7 +553,8 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Adds to each quorum queue's part how it must settle the deliveries that it holds for this commit.
+    /// Tells each quorum queue whether to acknowledge, requeue or discard the deliveries that it holds for this commit.
+    /// The instruction is added to the queue's entry in `posts`.
     private func addPreparedSettlementsToPosts(in node: Node) {
         for part in preparation?.parts ?? [] {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }

@@ -1,9 +1,10 @@
-/// The work that groups give to their owner. The owner passes one output to every event of every group in a tick, then
-/// empties it and uses it again.
+/// The work that groups give to their owner. During a tick, all groups add their work to the same output. The owner
+/// then does that work, and empties the output for the next tick.
 ///
-/// Each item names its group. All entries share one array, so that nothing is allocated per item. The owner hands over
-/// the writes, sends the messages, applies the entries, and then answers the reads. Messages may overtake the writes,
-/// because a message that makes a promise is held back until its write is reported as persisted.
+/// Each item names its group. All entries share one array, so that nothing is allocated per item. The owner starts the
+/// writes, sends the messages, applies the entries, and then answers the reads. It need not wait for the writes before
+/// it sends: a message that depends on a write, such as a vote, is added to an output only after that write has been
+/// reported as persisted.
 public struct RaftOutput: Sendable {
     /// The writes to persist, in this order.
     public var writes: [RaftWrite] = []

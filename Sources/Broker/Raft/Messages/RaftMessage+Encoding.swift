@@ -20,7 +20,8 @@ extension RaftMessage {
         encodeBody(into: &bytes)
     }
 
-    /// The message's bytes.
+    /// Encodes the message into a new array, which `init(decoding:)` reads back. To reuse a buffer, call
+    /// `encode(into:)` instead.
     public func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)

@@ -58,7 +58,8 @@ extension MetricsAddresses {
     /// The addresses to try before the broker's overview has arrived: the configured ones, or else the default
     /// Prometheus port on the management API's host. Empty if metrics are switched off.
     func guesses(from management: EndpointURL) -> [EndpointURL] {
-        guard named.isEmpty, !isOff else { return named }
+        if isOff { return [] }
+        guard named.isEmpty else { return named }
         return [try? EndpointURL("http://\(management.host):\(Self.defaultPort)")].compactMap { $0 }
     }
 

@@ -47,7 +47,7 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     case meter
     /// The border of a box, the empty part of a meter and the baseline of a chart. It is never used for text.
     case border
-    /// The border of the box that has the focus.
+    /// Replaces `border` around one box, to show which part of the screen the keys act on.
     case focusBorder
     /// A label that does not show a state, such as "demo" or "paused".
     case badge

@@ -104,8 +104,8 @@ package struct ConfirmDialog: Sendable {
         return typingReason == nil || typedName.text == name
     }
 
-    /// Whether the figures are too old to base a decision on, for example after the computer has slept. They are then
-    /// being read again.
+    /// Whether the figures are too old to base a decision on, for example after the computer has slept. The user
+    /// cannot confirm until fresh figures have arrived.
     private func isOutdated(at now: Duration) -> Bool {
         if case .known(let radius) = lookup { now - radius.readAt > BlastRadius.maxAge } else { false }
     }

@@ -101,7 +101,8 @@ extension Form {
             return field
         }
 
-        /// Selects the choice that is derived from the other fields, unless the user has already chosen one.
+        /// Selects the choice that is derived from the other fields. It does nothing once the user has picked a choice,
+        /// because picking one sets `deriveChoice` to nil.
         package mutating func follow(_ fields: [Field]) {
             guard let deriveChoice, case .choice(let choices, _) = value else { return }
             value = .choice(choices, deriveChoice(fields).flatMap(choices.firstIndex) ?? 0)

@@ -106,6 +106,9 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// Adjusts the source's item `new` to what an import would really send, where that depends on the broker's state: a
     /// user's password, or a queue's type. `old` is the broker's item, and `sent` has the items that the import sends
     /// before this one.
+    ///
+    /// If a user's password may differ and the import does not take passwords, the user is added to ``saltedUsers``. If
+    /// it does take them, both `old` and `new` may get a field that shows the difference.
     private mutating func adjustForImport(
         _ old: inout Definition?, _ new: inout Definition?, after sent: [Definition.ID: Definition]
     ) {
@@ -113,6 +116,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         case (.setting(.user(let stored))?, .setting(.user(var user))?):
             let passwordMayDiffer = user.password != nil || user.passwordHash != stored.passwordHash
             guard passwordMayDiffer else { return }
+            // The "login" field says only whether the user has a password.
             if !request.takesPasswords {
                 // Salted hashes differ even for equal passwords, so keep the broker's password.
                 saltedUsers.append(user.name)

@@ -282,8 +282,10 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// Copies a queue's leaders and members, and appends its confirms while the track has room. After that, it sets
-    /// `recoveredAt` to the first confirm that the track could not hold.
+    /// Copies a queue's leaders and members, and appends its newer confirms to its track.
+    ///
+    /// A full track takes no more confirms, so it cannot show the end of an outage that is still going on. The time of
+    /// the first confirm that does not fit is therefore kept in `recoveredAt`.
     private static func extend(_ queue: inout Queue, from newerQueue: Queue) {
         queue.leader = newerQueue.leader
         queue.leaders = newerQueue.leaders

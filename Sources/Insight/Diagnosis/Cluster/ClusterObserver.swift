@@ -8,7 +8,8 @@ package struct ClusterObserver: Sendable {
     /// How long a node keeps its state without new evidence, before it becomes `unknown`. The
     /// ``pollingAllowance`` is added to it.
     private static let lifetime: Milliseconds = 20_000
-    /// How long a proof that a node has its data stays valid.
+    /// How long a node is trusted not to have been wiped, after it last proved that it has its data by running a queue
+    /// member or by listing its peers.
     private static let dataProofLifetime: Milliseconds = 2 * lifetime
     /// The extra time that is added to ``lifetime`` while the broker's lists are stalled by a silent node, because a
     /// report then takes up to 24 s.
@@ -57,7 +58,7 @@ package struct ClusterObserver: Sendable {
     /// contact with all nodes.
     private var servedUntil: [String: Double] = [:]
     /// When each node started according to its uptime, and when that uptime was requested.
-    private var starts: [String: (at: Double, seenAt: Double)] = [:]
+    private var uptimeReadings: [String: (startedAt: Double, requestedAt: Double)] = [:]
     /// For each cut link, the time of the latest evidence of the cut, and when that evidence was last evaluated.
     private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, evaluatedAt: Double)] = [:]
     /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
@@ -226,24 +227,30 @@ package struct ClusterObserver: Sendable {
     private mutating func findRestarts(_ uptimes: [String: Int], _ signal: NodeSignal) {
         for (name, uptime) in uptimes.sorted(by: <) {
             guard let node = cluster[name], node.isServing else { continue }
-            let start = signal.to - Double(uptime)
-            guard let previousStart = starts.updateValue((at: start, seenAt: signal.from), forKey: name) else {
-                continue
-            }
+            // The uptime was measured before the answer arrived, so the node started no later than this.
+            let startedAt = signal.to - Double(uptime)
+            // The reading is dated by its request, because the node may have stopped while the answer was on its way.
+            let reading = (startedAt: startedAt, requestedAt: signal.from)
+            guard let previous = uptimeReadings.updateValue(reading, forKey: name) else { continue }
             // A computed start time is imprecise, so both comparisons have a margin.
-            let isAfterPreviousStart = start > previousStart.at + Self.startError
-            let mayBeAfterPreviousPoll = start > previousStart.seenAt - Self.maxDelay
+            let isAfterPreviousStart = startedAt > previous.startedAt + Self.startError
+            let mayBeAfterPreviousPoll = startedAt > previous.requestedAt - Self.maxDelay
             let hasRestarted = isAfterPreviousStart && mayBeAfterPreviousPoll
             guard hasRestarted else { continue }
-            guard !hasLoggedOutage(of: name, startedAt: start, lastSeenAt: previousStart.seenAt) else { continue }
-            // The node was down at some time between `servedAt`, when it was last seen before the restart, and
-            // `backAt`, when it was first seen after it.
-            let servedBeforeStart = servedUntil[name].flatMap { $0 < start ? $0 : nil }
-            let servedAt = max(previousStart.seenAt, servedBeforeStart ?? 0)
-            let servingSinceStart = node.since.flatMap { $0 > start ? $0 : nil }
-            let backAt = servingSinceStart ?? signal.to
-            log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
+            guard !hasLoggedOutage(of: name, startedAt: startedAt, lastSeenAt: previous.requestedAt) else { continue }
+            logRestart(of: node, startedAt: startedAt, lastSeenAt: previous.requestedAt, noticedAt: signal.to)
         }
+    }
+
+    /// Logs the restart of a node. `lastSeenAt` is when its uptime was last read before the restart.
+    private mutating func logRestart(of node: ClusterNode, startedAt: Double, lastSeenAt: Double, noticedAt: Double) {
+        // The node was down at some time between `servedAt`, when it was last seen before the restart, and `backAt`,
+        // when it was first seen after it.
+        let servedBeforeStart = servedUntil[node.name].flatMap { $0 < startedAt ? $0 : nil }
+        let servedAt = max(lastSeenAt, servedBeforeStart ?? 0)
+        let servingSinceStart = node.since.flatMap { $0 > startedAt ? $0 : nil }
+        let backAt = servingSinceStart ?? noticedAt
+        log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: node.name))
     }
 
     /// Whether the log already has an outage of a node that accounts for its start at `start`. `lastSeenAt` is when its

@@ -126,7 +126,7 @@ struct QueueTable: Sendable {
         applySettings(to: changedIDs, policies)
     }
 
-    /// Applies changed policies to the queues in the last list of settings.
+    /// Applies changed policies to all queues in `outlines`.
     mutating func record(_ policies: PolicyIndex) {
         applySettings(to: outlines.map(\.id), policies)
     }

@@ -50,7 +50,7 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var most: Double?
     }
 
-    /// An event as text.
+    /// One row in the timeline's list of events, which says when something happened, to what, and what it was.
     package struct EventLine: Hashable, Sendable {
         /// Time relative to the incident, or to now if there is no incident, milliseconds.
         package var offset: Double

@@ -203,24 +203,28 @@ struct WatchList: Hashable, Sendable {
         let rankedQueues = candidates.filter { !keptIDs.contains($0.id) }.sorted { isBetter($0, $1) }
         let replicated = rankedQueues.filter(\.isReplicated)
         let unreplicated = rankedQueues.filter { !$0.isReplicated }
-        let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
-        let hasBusyUnreplicated = topUnreplicatedRate > 0
-        let keepsUnreplicated = candidates.contains { !$0.isReplicated && keptIDs.contains($0.id) }
+        let keptQueues = candidates.filter { keptIDs.contains($0.id) }
+        let freePlaces = places - keptIDs.count
 
         // First take the replicated queues that get confirms.
-        var freePlaces = places - keptIDs.count
-        let needsUnreplicated = hasBusyUnreplicated && !keepsUnreplicated
-        let placesForUnreplicated = needsUnreplicated ? 1 : 0
-        let confirmingQueues = replicated.filter { !silent.contains($0.id) }
-        let pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
-        freePlaces -= pickedQueues.count
+        let placesForReplicated = freePlaces - reservedPlaces(forUnreplicated: unreplicated, beside: keptQueues)
+        let pickedQueues = Array(replicated.filter { !silent.contains($0.id) }.prefix(placesForReplicated))
 
         // Then fill the remaining places from the other queues, spread over the nodes.
-        let keptQueues = candidates.filter { keptIDs.contains($0.id) }
         let coveredNodes = Set((pickedQueues + keptQueues).compactMap { $0.leader ?? $0.node })
         let remainingQueues = unreplicated + replicated.filter { silent.contains($0.id) }
-        let spreadQueues = pick(freePlaces, from: remainingQueues, avoiding: coveredNodes, topRate: topUnreplicatedRate)
+        let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
+        let spreadQueues = pick(
+            freePlaces - pickedQueues.count, from: remainingQueues, avoiding: coveredNodes, topRate: topUnreplicatedRate
+        )
         return (pickedQueues + spreadQueues).map(\.id)
+    }
+
+    /// One place if one of the unreplicated `queues` is busy and no unreplicated queue is kept already; otherwise none.
+    private func reservedPlaces(forUnreplicated queues: [QueueInfo], beside keptQueues: [QueueInfo]) -> Int {
+        let hasBusyQueue = queues.contains { hasConfirmedTraffic($0) }
+        let keepsOnlyReplicated = keptQueues.allSatisfy(\.isReplicated)
+        return hasBusyQueue && keepsOnlyReplicated ? 1 : 0
     }
 
     /// Takes the first `count` queues, but prefers a busy queue on a node that has no watched queue yet. `nodes`

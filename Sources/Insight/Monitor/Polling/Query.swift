@@ -14,7 +14,7 @@ indirect enum Query: Hashable, Sendable {
     /// The first page of a list.
     case exchanges(vhost: String?), connections(vhost: String?), channels(vhost: String?)
     case wiring(vhost: String?)
-    /// A ``PolledList`` that a panel has declared.
+    /// A list that only one panel needs, such as the users. Its key knows how to fetch it; see ``PolledList``.
     case declared(ListKey, vhost: String?)
     case detail(DetailTarget)
     /// The past samples that the broker has kept for a chart.

@@ -3,9 +3,10 @@ internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
-/// One consumer of a ``DemoFlow``. It records its deliveries, rejects orders that have a ``DemoFlaw``, and acknowledges
-/// the others after one or two intervals of ``DemoBeat/calm``. If its flow has a ``DemoFlow/Trouble``, it acknowledges
-/// slowly or never.
+/// A consumer of one of the demo's queues. It records each delivery, holds it for a moment and then acknowledges it.
+///
+/// The demo also stages two kinds of problem. The consumer rejects orders that cannot be processed, such as unpaid ones
+/// (``DemoFlaw``). It can also be made to acknowledge slowly or not at all (``DemoFlow/Trouble``).
 struct DemoConsumer: Sendable {
     let flow: DemoFlow
     let ledger: DeliveryAudits

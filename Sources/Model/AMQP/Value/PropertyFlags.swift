@@ -1,4 +1,5 @@
-/// Which properties a content header carries, from the highest bit down (AMQP 0-9-1 §4.2.6.1).
+/// Which properties a content header carries, from the highest bit down (AMQP 0-9-1 §4.2.6.1). A flag is set if its
+/// property is present. The comment on each flag says what that property holds.
 @frozen
 public struct PropertyFlags: OptionSet, Sendable {
     /// The flags as they appear on the wire, with the first property in the highest bit.
@@ -8,33 +9,33 @@ public struct PropertyFlags: OptionSet, Sendable {
     @inlinable
     public init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// Set if the content header contains the `content-type` property.
+    /// The MIME type of the body, such as `application/json`.
     public static var contentType: PropertyFlags { @inlinable get { .init(rawValue: 1 << 15) } }
-    /// Set if the content header contains the `content-encoding` property.
+    /// How the body is encoded, such as `gzip`.
     public static var contentEncoding: PropertyFlags { @inlinable get { .init(rawValue: 1 << 14) } }
-    /// Set if the content header contains the `headers` property.
+    /// A field table of further values, by which a headers exchange routes.
     public static var headers: PropertyFlags { @inlinable get { .init(rawValue: 1 << 13) } }
-    /// Set if the content header contains the `delivery-mode` property.
+    /// Whether the message is transient (1) or persistent (2).
     public static var deliveryMode: PropertyFlags { @inlinable get { .init(rawValue: 1 << 12) } }
-    /// Set if the content header contains the `priority` property.
+    /// A number by which a queue with priorities orders its messages, the highest first.
     public static var priority: PropertyFlags { @inlinable get { .init(rawValue: 1 << 11) } }
-    /// Set if the content header contains the `correlation-id` property.
+    /// The text that matches a reply with its request.
     public static var correlationID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 10) } }
-    /// Set if the content header contains the `reply-to` property.
+    /// The address for replies, usually the name of a queue.
     public static var replyTo: PropertyFlags { @inlinable get { .init(rawValue: 1 << 9) } }
-    /// Set if the content header contains the `expiration` property.
+    /// The message's time to live in milliseconds, written as text.
     public static var expiration: PropertyFlags { @inlinable get { .init(rawValue: 1 << 8) } }
-    /// Set if the content header contains the `message-id` property.
+    /// An identifier that the publisher has chosen.
     public static var messageID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 7) } }
-    /// Set if the content header contains the `timestamp` property.
+    /// A time that the publisher has set, in seconds since 1970.
     public static var timestamp: PropertyFlags { @inlinable get { .init(rawValue: 1 << 6) } }
-    /// Set if the content header contains the `type` property.
+    /// The application's name for this kind of message.
     public static var type: PropertyFlags { @inlinable get { .init(rawValue: 1 << 5) } }
-    /// Set if the content header contains the `user-id` property.
+    /// The name of the user who published the message.
     public static var userID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 4) } }
-    /// Set if the content header contains the `app-id` property.
+    /// The name of the application that published the message.
     public static var appID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 3) } }
-    /// Set if the content header contains the `cluster-id` property.
+    /// A short string that AMQP 0-9-1 reserves and gives no meaning.
     public static var clusterID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 2) } }
     /// The continuation bit, which says that another word of flags follows. No class in AMQP 0-9-1 needs it.
     public static var more: PropertyFlags { @inlinable get { .init(rawValue: 1) } }

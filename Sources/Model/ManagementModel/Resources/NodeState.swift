@@ -16,9 +16,9 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case silent
     /// It answers the console, but does not reach a majority of the nodes. Its clients stay connected and wait.
     case cutOff = "cut off"
-    /// It runs in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
+    /// It still runs, but in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
     case draining
-    /// It was stopped on purpose, by a graceful shutdown or in maintenance mode.
+    /// It no longer runs, and was stopped on purpose: it shut down gracefully, or went away while ``draining``.
     case stopped
     /// It reports a cluster that contains only itself, for example after starting with an empty data directory.
     case stray

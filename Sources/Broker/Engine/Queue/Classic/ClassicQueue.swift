@@ -3,9 +3,10 @@ internal import WarrenJournal
 /// The messages of a classic queue in this node's store, and their delivery. On a mirror, this object holds the
 /// mirror's copy and delivers nothing.
 ///
-/// A message's sequence is its position in the queue, and never changes. Its arrival is its number in the order of
-/// enqueueing, regardless of priority; see `QueueEntry.sequence`. All sequences in `sorted` are lower than those in
-/// `ready`.
+/// Each message has two numbers that never change. Its arrival number gives the order of enqueueing, and its sequence
+/// gives the order of delivery. The two are equal unless the queue has priorities; see `QueueEntry.sequence`.
+///
+/// All sequences in `sorted` are lower than those in `ready`.
 final class ClassicQueue {
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
@@ -167,9 +168,11 @@ final class ClassicQueue {
         return isFull(forBodyBytes: bodyBytes)
     }
 
-    /// Lets a full `reject-publish` queue deliver to its waiting consumers at once, instead of later in the tick. This
-    /// removes the consumers without credit from the rotation. Otherwise `refuses` would keep assuming that they will
-    /// empty the queue, and would let every publish of one socket read through.
+    /// Lets a full `reject-publish` queue deliver to its waiting consumers at once, instead of later in the tick.
+    ///
+    /// Call this before `refuses`, which assumes that waiting consumers will empty the queue. Delivering shows which of
+    /// them have run out of credit. Otherwise they would all still count as waiting, and the full queue would accept
+    /// every publish of one socket read.
     func makeRoom(forBodyBytes bodyBytes: Int) {
         guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn

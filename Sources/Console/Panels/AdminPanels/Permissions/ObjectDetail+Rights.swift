@@ -13,16 +13,23 @@ extension ObjectDetail {
     /// The total width, in columns, of the border, its padding and a row's indentation.
     private static let marginWidth = 6
 
-    /// The widths in a table of rights, in columns. Those of names and cells include the space after the text.
+    /// The widths in a table of rights, in columns. Those of names and answers include the space after the text.
     private enum TableWidth {
-        static let wideCell = 11
-        static let narrowCell = 6
-        /// A narrower table has narrow cells.
-        static let minForWideCells = 64
+        static let wideAnswer = 11
+        static let narrowAnswer = 6
+        /// A narrower table has narrow answers.
+        static let minForWideAnswers = 64
         static let minName = 4
         /// The width of the names if there is room, unless one of them needs more.
         static let usualName = 32
         static let gapAfterName = 2
+        static let rowIndent = 2
+
+        /// The width of the names: enough for the longest one, as far as `available` allows.
+        static func ofNames(longest: Int, available: Int) -> Int {
+            let preferredWidth = max(usualName, longest + gapAfterName)
+            return max(minName, min(available, preferredWidth))
+        }
     }
 
     /// Describes a user's rights in a vhost. If `listsObjects` is true, it also lists the queues and exchanges.
@@ -98,25 +105,25 @@ extension ObjectDetail {
     ) {
         let usableObjects = objects.filter(\.allowsAny)
         let listedObjects = (usableObjects + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
-        let cellWidth = width >= TableWidth.minForWideCells ? TableWidth.wideCell : TableWidth.narrowCell
-        let preferredNameWidth = max(TableWidth.usualName, listedObjects.widest(\.name) + TableWidth.gapAfterName)
-        let widthBesideCells = width - cellWidth * columns.count
-        let nameWidth = max(TableWidth.minName, min(widthBesideCells, preferredNameWidth))
-        func line(_ name: String, _ nameColumns: Int, _ cells: [String]) -> String {
+        let answerWidth = width >= TableWidth.minForWideAnswers ? TableWidth.wideAnswer : TableWidth.narrowAnswer
+        let widthLeftForNames = width - answerWidth * columns.count
+        let nameWidth = TableWidth.ofNames(longest: listedObjects.widest(\.name), available: widthLeftForNames)
+        // Each text is cut one column short of its width, so that a space follows it.
+        func line(_ name: String, _ nameColumns: Int, _ answers: [String]) -> String {
             TextWidth.padRight(TextWidth.cutMiddle(name, nameColumns - 1), nameColumns)
-                + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
+                + answers.map { TextWidth.padRight(TextWidth.cutEnd($0, answerWidth - 1), answerWidth) }.joined()
         }
         let counts = "\(title) \(usableObjects.count.grouped) of \(objects.count.grouped) usable"
-        // Rows are indented by two columns and headings are not, so the heading's first cell is wider.
-        head(line(counts, nameWidth + 2, columns.map(\.heading)))
+        // Rows are indented and headings are not, so the heading's first text is wider.
+        head(line(counts, nameWidth + TableWidth.rowIndent, columns.map(\.heading)))
         let topics = cell.topics
         for object in listedObjects {
             let topic = object.isTopic ? topics.first { $0.exchange.exact == object.name.exact } : nil
-            let cells = columns.map { Self.answerText(for: $0.operation, on: object, topic: topic) }
+            let answers = columns.map { Self.answerText(for: $0.operation, on: object, topic: topic) }
             let id = ObjectID(vhost: cell.vhost, name: object.name)
             lines.append(
                 .row(
-                    line(object.name.isEmpty ? "(default)" : object.name, nameWidth, cells),
+                    line(object.name.isEmpty ? "(default)" : object.name, nameWidth, answers),
                     object.allowsAny ? .text : .dim, Link(opens: object.isQueue ? .queue(id) : .exchange(id))))
         }
         if objects.count > listedObjects.count {
@@ -124,7 +131,7 @@ extension ObjectDetail {
         }
     }
 
-    /// The text of a table cell: whether the user may perform the operation. A topic permission narrows a "yes" to
+    /// One answer in the table: whether the user may perform the operation. A topic permission narrows a "yes" to
     /// certain routing keys.
     private static func answerText(
         for operation: ObjectRights.Operation, on object: ObjectRights, topic: TopicPermissionInfo?

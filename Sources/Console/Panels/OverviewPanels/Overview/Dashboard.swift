@@ -211,10 +211,14 @@ struct Dashboard: Sendable {
         return count == 0 ? nil : sum / count
     }
 
-    /// The order of magnitude of a value, in base 2: 0 for nil or zero, and one more each time the value doubles.
+    /// A rank that rises by one each time the value roughly doubles. It is 0 for nil or zero, 1 for a value below 1,
+    /// 2 for one below 3, 3 for one below 7, and so on.
     private static func magnitude(_ value: Double?) -> Int {
         guard let value, value.isFinite, value > 0 else { return 0 }
-        return 1 + Int((value + 1).exponent)
+        // Adding 1 keeps the exponent of a fraction from being negative.
+        let doublings = Int((value + 1).exponent)
+        let lowestRankAboveZero = 1
+        return lowestRankAboveZero + doublings
     }
 }
 

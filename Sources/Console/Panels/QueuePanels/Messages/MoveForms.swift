@@ -60,12 +60,12 @@ extension Form {
         let isRestoredFromFile = choice.file != nil
         let belongsInOwnQueue = isEditedInQueue || isRestoredFromFile
         let suggestedTarget = belongsInOwnQueue && !sendsBack ? choice.from.name : ""
-        return Form(
-            body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
-            fields: targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack) + [
-                .choice(.mode, isHeld ? MoveMode.allCases : [.copy])
-            ] + safetyField(isHeld ? copies : nil), at: now
-        ) { fields throws(Problem) in
+        let title = body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message"
+        let modes: [MoveMode] = isHeld ? MoveMode.allCases : [.copy]
+        var formFields = targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack)
+        formFields.append(.choice(.mode, modes))
+        if isHeld { formFields += safetyField(copies) }
+        return Form(title, verb: "Start", fields: formFields, at: now) { fields throws(Problem) in
             // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
             let forbiddenTarget = body == nil && isHeld ? choice.from : nil
             let target = try target(fields, from: forbiddenTarget)

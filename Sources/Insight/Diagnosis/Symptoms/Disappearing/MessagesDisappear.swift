@@ -114,8 +114,8 @@ struct RejectedMessages: Sendable {
     /// Whether the consumers seem to discard a few messages on purpose, which is no reason for an alarm.
     let isDeliberate: Bool
 
-    /// Nil unless the counters prove that messages are rejected for good, and neither a dead-letter queue nor a task
-    /// framework keeps them.
+    /// Succeeds if the counters prove that messages are rejected for good, and those messages are lost. A message that
+    /// reaches a dead-letter queue, or that a task framework has copied, counts as kept.
     init?(_ queue: QueueFacts) {
         guard queue.latest.discarded > 0, let rate = queue.discardRate, let fate = Self.fate(in: queue) else {
             return nil

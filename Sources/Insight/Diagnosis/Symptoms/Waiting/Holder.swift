@@ -109,8 +109,7 @@ struct Hoard: Sendable {
         guard acksPerSecond > 0 else { return nil }
         // A hoard that is already known need not pass the remaining checks again.
         guard !wasHoarding else { return }
-        // The consumer's prefetch is not checked, because a large limit has the same effect as no limit. A backlog that
-        // the consumer will finish soon is not worth an alarm.
+        // A hoard is worth an alarm only if the consumer needs long to finish it, and has held much of it for a while.
         let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
         let heldAtLeastHalfFor = channel.duration { $0.unacked * 2 >= suspect.held }
         guard takesLong, heldAtLeastHalfFor >= min(channel.span, facts.patience) else { return nil }
