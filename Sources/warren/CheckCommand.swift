@@ -118,12 +118,12 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     private func failIfNeeded(after check: Check) throws {
         let hasFailingProblem = !check.problems(from: failOn.problemSeverity).isEmpty
         if hasFailingProblem {
-            // A problem that was found decides the exit code, even if the check also timed out.
-            if let timeoutMessage = check.timeoutMessage { throw Failure(timeoutMessage, .no) }
+            // A problem that was found decides the exit code, even if the check is also incomplete.
+            if let incompleteMessage = check.incompleteMessage { throw Failure(incompleteMessage, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
         }
         if let error = check.failure { throw error.failure }
-        if let timeoutMessage = check.timeoutMessage { throw Failure(timeoutMessage, .unavailable) }
+        if let incompleteMessage = check.incompleteMessage { throw Failure(incompleteMessage, .unavailable) }
     }
 
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }

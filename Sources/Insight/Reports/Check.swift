@@ -6,6 +6,10 @@ package import WarrenMonitor
 
 /// The diagnosis of a broker after some seconds, without a terminal: what `warren check` prints.
 package struct Check {
+    /// A check waits for a node's alarms until it has run for this long. RabbitMQ lists a node without them if the node
+    /// has not reported its statistics lately, which it normally does every 5 s.
+    private static let alarmsPatience = Duration.seconds(15)
+
     /// The problems at the end of the observation, in the chosen virtual host.
     package let verdict: Verdict
     let monitor: MonitorState
@@ -60,7 +64,11 @@ package struct Check {
             if let vhost, let vhosts = monitor.vhosts.value, !vhosts.contains(where: { $0.name.exact == vhost.exact }) {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
-            let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
+            let verdict = Verdict(monitor.problems, vhost: vhost)
+            var unread = unread(in: verdict, monitor)
+            if verdict.notChecked.contains(.alarmsUnknown), client.now < alarmsPatience {
+                unread.append(.alarmsUnknown)
+            }
             progress(progressLine(unread: unread, elapsed: client.now, of: time))
             if isObservationOver, hasConnected, expectsNoMoreData(monitor, unread: unread) { break }
         }
@@ -94,17 +102,22 @@ package struct Check {
             ? timeText : "\(timeText); still to read: \(unread.map(\.subject).joined(separator: ", "))"
     }
 
-    /// A message that the broker was too slow for everything to be read in time. Nil if everything was read, or if the
-    /// data is missing for another reason, which ``failure`` reports.
-    package var timeoutMessage: String? {
+    /// Why the check is incomplete although no request has failed: the broker was too slow for everything to be read in
+    /// time, or it did not report a node's alarms. Nil if the check is complete, or if ``failure`` gives the reason.
+    package var incompleteMessage: String? {
         let hasOtherCause = monitor.status.error != nil || monitor.cluster.hasHangingLists || monitor.cluster.isDivided
-        guard !Self.unread(in: verdict, monitor).isEmpty, !hasOtherCause else { return nil }
-        return "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "
-            + "raise --timeout to wait longer"
+        guard !hasOtherCause else { return nil }
+        if !Self.unread(in: verdict, monitor).isEmpty {
+            return "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "
+                + "raise --timeout to wait longer"
+        }
+        guard verdict.notChecked.contains(.alarmsUnknown) else { return nil }
+        return "\(monitor.endpoint) does not report the alarms of every node; a node may be starting or overloaded, "
+            + "so try again"
     }
 
     /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a
-    /// ``timeoutMessage``.
+    /// ``incompleteMessage``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }
         // Vhosts that are closed to the user are a failure only if that leaves nothing to check.
@@ -114,8 +127,8 @@ package struct Check {
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
         let failingGap = verdict.notChecked.first { gap in
-            // Data that is still being read counts as a failure unless `timeoutMessage` reports it.
-            if gap.isInProgress { return timeoutMessage == nil }
+            // Data that may still come counts as a failure unless `incompleteMessage` reports it.
+            if gap.isInProgress || gap == .alarmsUnknown { return incompleteMessage == nil }
             return gap.isEssential
         }
         guard let gap = failingGap else { return nil }
@@ -154,9 +167,9 @@ package struct Check {
 
     /// The last line of the output, such as "mq-1: 2 warnings, 1 muted; observed for 10s".
     private var summaryLine: String {
-        let isComplete = verdict.notChecked.isEmpty && timeoutMessage == nil
+        let isComplete = verdict.notChecked.isEmpty && incompleteMessage == nil
         var parts: [String] = []
-        if timeoutMessage != nil { parts.append("incomplete") }
+        if incompleteMessage != nil { parts.append("incomplete") }
         parts += verdict.counts().map(\.text)
         if verdict.alarms.isEmpty { parts.append(isComplete ? "no problems" : "no problem seen") }
         if !verdict.muted.isEmpty { parts.append("\(verdict.muted.count.grouped) muted") }
@@ -186,7 +199,7 @@ package struct Check {
 
     package var document: JSONValue {
         .object([
-            "error": (failure?.message ?? timeoutMessage).map(JSONValue.string) ?? .null,
+            "error": (failure?.message ?? incompleteMessage).map(JSONValue.string) ?? .null,
             "endpoint": .string(monitor.endpoint),
             "observed_seconds": .integer(Int(monitor.time / .seconds(1))),
             "problems": .array((verdict.alarms + verdict.notes + verdict.muted).map(json)),

@@ -28,7 +28,7 @@ package struct NagiosReport {
     ///   warning.
     package init(_ check: Check, failingFrom minSeverity: Problem.Severity?) {
         let failingProblems = check.problems(from: minSeverity)
-        let whyIncomplete = check.failure?.message ?? check.timeoutMessage
+        let whyIncomplete = check.failure?.message ?? check.incompleteMessage
         state = Self.state(of: check, failingProblems: failingProblems, isComplete: whyIncomplete == nil)
         let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
         let parts = check.verdict.counts().map(\.text) + [worstSentence, whyIncomplete].compactMap { $0 }

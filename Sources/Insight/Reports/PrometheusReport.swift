@@ -24,7 +24,7 @@ package struct PrometheusReport {
     /// omits the counts.
     package init(_ check: Check, broker: String) {
         self.broker = broker
-        let isComplete = check.failure == nil && check.timeoutMessage == nil
+        let isComplete = check.failure == nil && check.incompleteMessage == nil
         addSuccess(isComplete)
         let openProblems = check.problems(from: .info)
         let counts: [Series] = Problem.Severity.allCases.reversed().map { severity in

@@ -1,5 +1,7 @@
 """The exit codes and the formats of `warren check`. test_situations.py and DiagnosisTests check what it finds."""
+import itertools
 import json
+import math
 import os
 import re
 
@@ -91,6 +93,21 @@ def test_a_check_goes_on_without_statistics_that_fail(check, rabbitmq, failing):
     report = json.loads(done.stdout)
     unchecked = {gap["what"] for gap in report["not_checked"]}
     assert report["error"] is None and "consumers and losses" in unchecked and not unchecked & {"queues", "nodes", "alarms"}, done
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("bare_lists, exit_code", [(1, 0), (math.inf, 69)])
+def test_a_check_waits_for_alarms_that_a_node_has_not_reported_and_does_not_call_the_broker_unreachable(check, new_rabbitmq, bare_lists, exit_code):
+    """On an overloaded machine, RabbitMQ 4.3.6 sometimes lists a running node without any figures."""
+    count = itertools.count()
+
+    def route(path):
+        return "/api/nodes?disable_stats=true" if re.match(r"/api/nodes(\?|$)", path) and next(count) < bare_lists else path
+
+    with Link(new_rabbitmq("4.3").start().ports["http"][0], route=route) as link:
+        done = check(link.url)
+    assert done.returncode == exit_code and "cannot be reached" not in done.stderr, done
+    assert ("does not report the alarms of every node" in done.stderr) == (exit_code == 69), done
 
 
 def test_a_proxy_that_decodes_slashes_is_named_and_gets_no_request_for_the_wrong_object(binary, rabbitmq):
