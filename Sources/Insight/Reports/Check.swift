@@ -6,8 +6,8 @@ package import WarrenMonitor
 
 /// The diagnosis of a broker after some seconds, without a terminal: what `warren check` prints.
 package struct Check {
-    /// A check waits for a node's alarms until it has run for this long. RabbitMQ lists a node without them if the node
-    /// has not reported its statistics lately, which it normally does every 5 s.
+    /// A check waits for a node's alarms until it has run for this long. RabbitMQ lists a node without them while the
+    /// node's statistics are missing. They normally arrive every 5 s.
     private static let alarmsPatience = Duration.seconds(15)
 
     /// The problems at the end of the observation, in the chosen virtual host.
@@ -116,7 +116,7 @@ package struct Check {
             + "so try again"
     }
 
-    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a
+    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only an
     /// ``incompleteMessage``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }

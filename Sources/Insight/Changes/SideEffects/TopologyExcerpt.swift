@@ -261,8 +261,8 @@ struct TopologyExcerpt: Sendable {
     }
 
     /// Stores an empty value for a part that could not be read, and returns a description of it, such as "the queues of
-    /// vhost a". Returns nil if no prediction is possible without the part. For statistics and bindings, it marks the
-    /// vhost as fully read, so that whatever is missing counts as absent.
+    /// vhost a". Returns nil if no prediction is possible without the part. For statistics and bindings, the whole
+    /// vhost is then treated as read, and anything that was not received is assumed not to exist.
     private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
         case .settings(let id), .statistics(let id), .owner(let id):

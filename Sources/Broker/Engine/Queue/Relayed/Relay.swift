@@ -416,7 +416,7 @@ final class Relay {
             }
             guard client.canTakeDelivery(below: Limits.relayedBytesPerTick) else {
                 if isHomeGone {
-                    // Nobody would send this message again, so it is delivered even though the client has no room.
+                    // The queue's home node is gone and cannot resend this message, so deliver it despite the limit.
                     deliveries.removeFirst()
                     client.deliverLast(delivery.entry, to: delivery.consumer)
                     continue

@@ -34,8 +34,8 @@ struct ConsumerTimeout: ProblemRule {
         }
     }
 
-    /// Whether a queue seems to be between a timeout and the next delivery: it has messages that nobody settles, and
-    /// its unacked count has just left or reached 0.
+    /// Whether a queue seems to be between a timeout and the next delivery. It has messages, none were settled lately,
+    /// and its unacked count has just fallen to 0 or risen from 0.
     private static func isBetweenDeliveries(_ queue: QueueFacts, in facts: Facts) -> Bool {
         guard queue.latest.total > 0, queue.settled.change(over: facts.patience) == 0 else { return false }
         let hasUnackedOverTime = queue.history.map { $0.unacked > 0 }
