@@ -72,6 +72,8 @@ package final class Connection {
     @exclusivity(unchecked) private var publishedBytes = 0
     @exclusivity(unchecked) private var publishedCopies = 0
     @exclusivity(unchecked) private var memoryWindow: UInt64 = 0
+    /// The ids of the queues that must catch up before the client may publish again; see `noteBackedUpQueues`.
+    @exclusivity(unchecked) private var backedUpQueueIDs: [UInt64] = []
     /// Whether reading has stopped because of a memory or disk alarm, and the client has been notified.
     private(set) var isBlocked = false
     /// The method that caused a connection error. `connection.close` reports its class and method ids.
@@ -461,6 +463,20 @@ extension Connection {
             publishedCopies = 0
         }
         return publishedBytes >= node.alarms.publishAllowance || publishedCopies >= Limits.publishedCopies
+    }
+
+    /// Makes the client's next publish wait for those of these queues to which too many messages are on their way. Call
+    /// this after routing a message by its headers, `CC` or `BCC`, when it is too late to hold that message back.
+    func noteBackedUpQueues(among queues: [Queue]) {
+        for queue in queues where queue.isBackedUp(for: self) { backedUpQueueIDs.append(queue.id) }
+    }
+
+    /// Whether any queue that `noteBackedUpQueues` has found is still backed up. Forgets those that have caught up.
+    @inline(__always)
+    func awaitsBackedUpQueues(in node: Node) -> Bool {
+        guard !backedUpQueueIDs.isEmpty else { return false }
+        backedUpQueueIDs = backedUpQueueIDs.filter { node.queue(id: $0)?.isBackedUp(for: self) == true }
+        return !backedUpQueueIDs.isEmpty
     }
 
     /// The number of publishes since the last call, if the client has sent no other method and used only one channel.

@@ -26,7 +26,7 @@ extension Channel {
         let publish = try PublishMethod(frame.payload)
         let route = try route(publish, in: node)
         if publish.isImmediate { throw .notImplemented("immediate=true") }
-        if route.mayLeaveNode, isBackedUp(route) {
+        if connection.awaitsBackedUpQueues(in: node) || isBackedUp(route) {
             connection.pauseReading()
             return nil
         }
@@ -85,6 +85,7 @@ extension Channel {
                 record: record, bodyBytes: body.count, isPersistent: isPersistent, lifetime: lifetime,
                 isMandatory: isMandatory)
             accept(Publish(message: message, route: route, queues: queues), in: node)
+            if route.dependsOnHeaders { connection.noteBackedUpQueues(among: queues) }
             return usedBytes
         }
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
@@ -148,12 +149,11 @@ extension Channel {
     }
 
     /// Whether the client must pause publishing, because too many messages are still on their way to one of the route's
-    /// queues.
+    /// queues. Queues that depend on the content header are checked later; see `Connection.noteBackedUpQueues`.
+    @inline(__always)
     private func isBackedUp(_ route: CachedRoute) -> Bool {
-        guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
-        // A headers exchange chooses the queues only once the content header is known, so check all relays instead.
-        // order-free: this only checks whether any element matches.
-        return connection.relays.values.contains { $0.mustWait() }
+        guard route.mayLeaveNode, !route.dependsOnHeaders else { return false }
+        return route.queues.contains { $0.isBackedUp(for: connection) }
     }
 
     /// A content header: its bytes, and the properties that the broker reads from them.
@@ -273,8 +273,6 @@ extension Channel {
         }
         let publish = message.publish(on: route)
         if node.topology.isTracing { node.firehose.published(publish, on: self) }
-        // Check the backlog again, because `receivePublish` did not know the queues that `CC` and `BCC` add.
-        if !message.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
         #if PLANTED_FAULTS
             // The publish has been confirmed already.
             if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
@@ -282,6 +280,7 @@ extension Channel {
             }
         #endif
         accept(publish, in: node)
+        if route.dependsOnHeaders || !message.copies.isEmpty { connection.noteBackedUpQueues(among: publish.queues) }
     }
 
     /// Looks a route up again if the topology has changed while the body was arriving. Returns nil if the exchange has

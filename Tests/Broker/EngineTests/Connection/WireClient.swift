@@ -58,22 +58,29 @@ final class WireClient: Transport {
     }
 
     func publish(_ body: [UInt8], to queue: String, _ channel: UInt16, isMandatory: Bool = false) {
-        pass(encoded(body, to: queue, channel, isMandatory: isMandatory))
+        let method = BasicPublish(exchange: "", routingKey: queue, mandatory: isMandatory)
+        pass(encoded(body, method, BasicProperties(), channel))
     }
 
     /// Publishes and drops the bytes that the node does not take now.
     func publishIgnoringRest(_ body: [UInt8], to queue: String, _ channel: UInt16) {
-        encoded(body, to: queue, channel, isMandatory: false).withUnsafeBytes {
+        publishIgnoringRest(body, BasicPublish(exchange: "", routingKey: queue), BasicProperties(), channel)
+    }
+
+    func publishIgnoringRest(_ body: [UInt8], _ method: BasicPublish, _ properties: BasicProperties, _ channel: UInt16)
+    {
+        encoded(body, method, properties, channel).withUnsafeBytes {
             _ = node.receive($0, on: connection, now: node.now)
         }
     }
 
-    private func encoded(_ body: [UInt8], to queue: String, _ channel: UInt16, isMandatory: Bool) -> [UInt8] {
+    private func encoded(
+        _ body: [UInt8], _ method: BasicPublish, _ properties: BasicProperties, _ channel: UInt16
+    ) -> [UInt8] {
         var writer = WireWriter()
-        writer.writeMethodFrame(
-            BasicPublish(exchange: "", routingKey: queue, mandatory: isMandatory), channel: channel)
+        writer.writeMethodFrame(method, channel: channel)
         var header = WireWriter()
-        ContentHeader(bodySize: UInt64(body.count)).encode(into: &header)
+        ContentHeader(bodySize: UInt64(body.count), properties: properties).encode(into: &header)
         body.withUnsafeBytes {
             writer.writeContent(header: header.bytes, body: $0, channel: channel, frameMax: 131_072)
         }
