@@ -128,6 +128,23 @@ struct RemoteFlowTests {
         #expect(cluster.run(2_000) { client.connection.wantsReading && client.confirmed.acks.count == sent - 1 })
     }
 
+    @Test("unsent messages count as dropped when the home is lost, however many another channel has in flight")
+    func unsentMessages() throws {
+        let cluster = try cluster()
+        let client = try cluster.client(2)
+        #expect(cluster.ask(client, ConfirmSelect()) == "confirm.select-ok")
+        client.send(ChannelOpen(), 2)
+        cluster.latency = { 200 }
+        for _ in 1...10 { client.publish("sent", to: "", key: "q", persistent: true, 1) }
+        cluster.run(5)
+        client.publish("unsent, and then nacked", to: "", key: "q", persistent: true, 1)
+        for _ in 1...5 { client.publish("unsent", to: "", key: "q", persistent: true, 2) }
+        try #require(client.connection.relays.values.first).lost()
+        client.tick()
+        #expect(client.confirmed.nacks.count == 11)
+        #expect(try cluster.node(2).statistics.messages.dropUnroutable == 5)
+    }
+
     @Test("one publisher's messages keep their order, with cuts in between nothing confirmed is lost", arguments: 1...4)
     func order(_ seed: UInt64) throws {
         let cluster = try cluster()

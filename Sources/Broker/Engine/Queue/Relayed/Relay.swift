@@ -513,17 +513,19 @@ final class Relay {
     /// Ends all channels and discards what they have not sent, because the home is gone.
     private func abandonAllChannels() {
         let lostChannels = channels.values.sorted { $0.number < $1.number }
-        var unsentCount = outbox.discard(in: node)
+        var droppedCounts = outbox.discard(in: node)
         channels = [:]
         byClient = [:]
         for channel in lostChannels {
-            let unconfirmedCount = abandon(channel)
-            unsentCount -= unconfirmedCount
+            // Unsent publishes in confirm mode are nacked, and do not count as dropped. The channel may also nack
+            // publishes that it has sent, so the difference can be negative.
+            let nackedCount = abandon(channel)
+            droppedCounts[channel.number] = max(0, droppedCounts[channel.number, default: 0] - nackedCount)
         }
-        // Publishes in confirm mode have just been nacked. Count the other unsent ones as dropped, unless they are from
-        // a `TransactionOutbox`, which sends its transactions again. `unsentCount` may be too low, or even negative,
-        // because the nacked publishes include those that had already been sent.
-        if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
+        // A `TransactionOutbox` sends its transactions again.
+        guard transactions == nil else { return }
+        // order-free: a sum is the same in any order.
+        node.statistics.messages.dropUnroutable &+= UInt64(droppedCounts.values.reduce(0, +))
     }
 
     /// Ends a channel whose home is gone: nacks its unconfirmed publishes, moves or cancels its consumers, and retries

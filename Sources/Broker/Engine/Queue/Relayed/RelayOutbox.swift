@@ -168,13 +168,13 @@ struct RelayOutbox: ~Copyable {
     /// Lets `dequeue` continue, now that the chunk of a large body that it was waiting for has been read from disk.
     mutating func fetched() { isFetching = false }
 
-    /// Drops everything; returns how many messages were not sent completely.
-    mutating func discard(in node: Node) -> Int {
-        var messageCount = 0
+    /// Drops everything. Returns how many messages were not sent completely, by channel number.
+    mutating func discard(in node: Node) -> [UInt16: Int] {
+        var messageCounts: [UInt16: Int] = [:]
         while let item = items.popFirst() {
             if case .content(let content) = item {
                 node.store.release(content.record)
-                messageCount += 1
+                messageCounts[content.channel, default: 0] += 1
             }
         }
         staged = []
@@ -182,6 +182,6 @@ struct RelayOutbox: ~Copyable {
         contentBytes = 0
         idBytes = 0
         frameBytes = 0
-        return messageCount
+        return messageCounts
     }
 }
