@@ -123,6 +123,11 @@ struct PerfCommand: AsyncParsableCommand, Subcommand {
             try await measure(brokers)
         }
         try show(reports)
+        for report in reports where report.refused > 0 {
+            Main.warn(
+                "\(report.broker) refused \(report.refused) of \(report.published) messages in a round (basic.nack). "
+                    + "Check whether a policy limits the length of the queues warren.perf.*")
+        }
     }
 
     private func measure(_ brokers: [AMQPURI]) async throws -> [LoadReport] {

@@ -31,16 +31,19 @@ struct LoadTests {
     }
 
     /// Runs a plan until a round has published enough. On a busy machine the time of a round may pass without the processor.
-    private func run(publishing least: UInt64 = 1, _ change: (inout LoadPlan) -> Void) async throws -> LoadReport {
+    private func run(
+        publishing least: UInt64 = 1, policy: PolicyInfo? = nil, _ change: (inout LoadPlan) -> Void
+    ) async throws -> LoadReport {
         try await eventually("a round of at least \(least) messages") {
-            let report = try await round(change)
+            let report = try await round(policy: policy, change)
             return report.published >= least ? report : nil
         }
     }
 
     /// Runs a plan on its own broker and checks that no queue is left.
-    private func round(_ change: (inout LoadPlan) -> Void) async throws -> LoadReport {
+    private func round(policy: PolicyInfo?, _ change: (inout LoadPlan) -> Void) async throws -> LoadReport {
         let broker = try await RunningBroker.start()
+        if let policy { try await broker.endpoint.setPolicy(policy) }
         var plan = LoadPlan()
         plan.seconds = 0.2
         change(&plan)
@@ -67,6 +70,21 @@ struct LoadTests {
         #expect((report.confirmLatency != nil) == (window > 0))
         #expect(report.deliveryLatency != nil)
         #expect(report.product == "Warren \(NodeConfiguration.version)")
+    }
+
+    @Test("messages that the broker refuses are neither missed nor counted in the rate", arguments: [0, 1])
+    func refusals(consumers: Int) async throws {
+        let definition: [String: JSONValue] = ["max-length": 5, "overflow": "reject-publish"]
+        let policy = PolicyInfo(vhost: "/", name: "short", pattern: "", definition: definition)
+        let report = try await run(publishing: 500, policy: policy) {
+            $0.confirmWindow = 100
+            $0.consumers = consumers
+            $0.ackBatch = 1
+            $0.prefetch = 1
+        }
+        #expect(report.refused > 0 && report.confirmed + report.refused == report.published)
+        #expect(report.consumed == (consumers == 0 ? 0 : report.confirmed))
+        #expect(report.rate == Double(report.confirmed) / report.seconds)
     }
 
     @Test("every publish of a transaction is committed, also of the last one", arguments: [1, 7, 1000])

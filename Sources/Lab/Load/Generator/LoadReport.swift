@@ -13,9 +13,9 @@ package struct LoadReport: Hashable, Sendable, Codable {
     package var consumed: UInt64
     /// The seconds from the first publish to the last publish, confirm or delivery.
     package var seconds: Double
-    /// The overall rate in messages per second: `consumed` divided by `seconds`, or `published` if nothing was
-    /// consumed. If the plan limits the consume rate, this is `consumeRate` instead. That leaves out the final backlog,
-    /// which is consumed without the limit.
+    /// The overall rate in messages per second: `consumed` divided by `seconds`. If nothing was consumed, it counts the
+    /// published messages that were not refused. If the plan limits the consume rate, this is `consumeRate` instead.
+    /// That leaves out the final backlog, which is consumed without the limit.
     package private(set) var rate: Double
     /// The throughput of message bodies at `rate`, in megabytes (10^6 bytes) per second.
     package private(set) var megabytesPerSecond: Double
@@ -28,7 +28,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
     package var confirmLatency: Latency?
     /// Microseconds from publish to delivery; nil without consumers or with bodies under 8 bytes.
     package var deliveryLatency: Latency?
-    /// The broker's CPU time per message, in microseconds. Nil if the broker's process id was not given.
+    /// The broker's CPU time per accepted message, in microseconds. Nil if the broker's process id was not given.
     package var serverMicrosecondsPerMessage: Double?
 
     /// Percentiles in microseconds.
@@ -62,7 +62,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
         self.seconds = seconds
         self.publishRate = publishRate
         self.consumeRate = consumeRate
-        let messageCount = consumed > 0 ? consumed : published
+        let messageCount = consumed > 0 ? consumed : published - refused
         let overallRate = seconds > 0 ? Double(messageCount) / seconds : 0
         rate = plan.consumeRate > 0 ? consumeRate : overallRate
         megabytesPerSecond = rate * Double(plan.bodyBytes) / 1e6

@@ -55,14 +55,15 @@ struct LoadRound {
         let publishingSeconds = Double(stopTime - begin) / Self.nanosecondsPerSecond
         var report = LoadReport(
             plan: plan, broker: broker, product: product, published: published,
-            confirmed: publishers.reduce(0) { $0 + $1.confirmed }, refused: publishers.reduce(0) { $0 + $1.refused },
+            confirmed: confirmed, refused: refused,
             consumed: consumed, seconds: Double(lastEventTime - begin) / Self.nanosecondsPerSecond,
             publishRate: Double(publishedInTime) / publishingSeconds,
             consumeRate: Double(consumedInTime) / publishingSeconds)
         await addLatencies(to: &report)
-        if let cpuBefore, let cpuAfter, published > 0 {
+        let accepted = published - refused
+        if let cpuBefore, let cpuAfter, accepted > 0 {
             let cpuMicroseconds = (cpuAfter - cpuBefore) * Self.microsecondsPerSecond
-            report.serverMicrosecondsPerMessage = cpuMicroseconds / Double(published)
+            report.serverMicrosecondsPerMessage = cpuMicroseconds / Double(accepted)
         }
         return report
     }
@@ -93,6 +94,8 @@ struct LoadRound {
     }
 
     private var published: UInt64 { publishers.reduce(0) { $0 + $1.published } }
+    private var confirmed: UInt64 { publishers.reduce(0) { $0 + $1.confirmed } }
+    private var refused: UInt64 { publishers.reduce(0) { $0 + $1.refused } }
     private var consumed: UInt64 { consumers.reduce(0) { $0 + $1.consumed } }
     /// The time of the latest publish, confirm or delivery, in nanoseconds of uptime.
     private var lastEvent: UInt64? { (publishers.map(\.lastEvent) + consumers.map(\.lastEvent)).max() }
@@ -102,22 +105,24 @@ struct LoadRound {
         if let failure = consumers.lazy.compactMap(\.failure).first { throw failure }
     }
 
-    /// Waits until everything published is confirmed and consumed.
+    /// Waits until the broker has answered every publish, and has delivered as many messages as it has accepted.
     /// - Throws: The error that ended a channel, or `LoadError` if too many messages arrive or the rest stops arriving.
     private func drain(progress: () -> Void) async throws {
         var checks = 0
         while true {
             // Read `published` last, so that it is never lower than the confirmed and consumed messages.
-            let settled = publishers.reduce(0) { $0 + $1.confirmed + $1.refused }
+            let refused = refused
+            let settled = confirmed + refused
             let consumed = consumed
             let published = published
             let expectsConfirms = plan.confirmWindow != 0 || plan.transactionSize != 0
             let isConfirmed = !expectsConfirms || settled == published
-            let isConsumed = plan.consumers == 0 || consumed == published
-            if isConfirmed, isConsumed { return }
-            if plan.consumers > 0, consumed > published {
+            if consumed > published {
                 throw LoadError.miscounted("\(consumed) messages were consumed and \(published) published")
             }
+            // A refused message may or may not be delivered.
+            let isConsumed = plan.consumers == 0 || consumed + refused >= published
+            if isConfirmed, isConsumed { return }
             try checkFailures()
             let hasStalled = DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.drainTimeoutNanoseconds
             if hasStalled {
