@@ -17,6 +17,21 @@ import WarrenManagementModel
         #expect(watch.alarms.isEmpty && watch.diagnosis.log.ended.map(\.end) == [290])
     }
 
+    @Test("a vhost without statistics counts all traffic of the channels that appear after the first reading")
+    func trafficOfFirstChannels() throws {
+        let channel = try ChannelInfo(fields: [
+            "vhost": "/", "name": "checkout (1)", "message_stats": .object(["publish": 40]),
+        ])
+        func published(afterReading lists: [[ChannelInfo]]) throws -> Int? {
+            var observed = Observations()
+            observed.record(.vhosts([try VhostInfo(fields: ["name": "/"])]), at: 0)
+            for (index, list) in lists.enumerated() { observed.record(.channels(list), at: Seconds(index * 10)) }
+            return observed.vhosts["/".exact]?.history.last?.published
+        }
+        #expect(try published(afterReading: [[channel], [channel]]) == 0)
+        #expect(try published(afterReading: [[], [channel]]) == 40)
+    }
+
     @Test("the evidence tells a queue without consumers from one with inactive consumers", arguments: [false, true])
     func evidenceOfNoConsumer(hasInactiveConsumer: Bool) throws {
         let watch = try Watch(minutes: 12) { scene in

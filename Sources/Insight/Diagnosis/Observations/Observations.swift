@@ -330,7 +330,7 @@ struct Observations: Sendable {
     private mutating func record(_ list: [ChannelInfo], at now: Seconds) {
         // Warren's own broker has no statistics for a virtual host, so those of its channels are added up.
         var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
-        let isFirstReading = channels.isEmpty
+        let isFirstReading = readingSpan(of: .channels) == 0
         Self.replace(&channels, by: list, key: \.name, new: { Tracked(info: $0) }) { channel, info in
             var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
