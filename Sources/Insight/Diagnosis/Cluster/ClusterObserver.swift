@@ -464,7 +464,7 @@ package struct ClusterObserver: Sendable {
         for (pair, times) in previousCuts.sorted(by: { $0.key < $1.key }) where currentCuts[pair] == nil {
             endCutIfOver(of: pair, times, servingNodes: servingNodes, at: now)
         }
-        if cutLinks.count != previousCuts.count { stateChangedAt = now }
+        if cutLinks.keys != previousCuts.keys { stateChangedAt = now }
         updateClusterFindings(servingNodes: servingNodes, at: now)
     }
 
