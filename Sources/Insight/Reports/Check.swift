@@ -112,8 +112,8 @@ package struct Check {
                 + "raise --timeout to wait longer"
         }
         guard verdict.notChecked.contains(.alarmsUnknown) else { return nil }
-        return "\(monitor.endpoint) does not report the alarms of every node; a node may be starting or overloaded, "
-            + "so try again"
+        return "\(monitor.endpoint) does not report the alarms of every node, so they were not checked; "
+            + "this is temporary if a node is starting or overloaded"
     }
 
     /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only an
