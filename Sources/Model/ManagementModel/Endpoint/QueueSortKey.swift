@@ -21,9 +21,8 @@
     /// Whether this queue comes before another. Missing values come last in both directions. Equal values are sorted by
     /// queue id, so that rows do not jump between two refreshes.
     package func isBefore(_ other: QueueSortKey, descending: Bool) -> Bool {
-        if let isBeforeByNumber = Self.isBefore(number, other.number, descending) { return isBeforeByNumber }
-        if let isBeforeByText = Self.isBefore(text, other.text, descending) { return isBeforeByText }
-        return id < other.id
+        Self.isBefore(number, other.number, descending) ?? Self.isBefore(text, other.text, descending)
+            ?? (id < other.id)
     }
 
     /// Whether `left` comes before `right`; nil if they are equal, so that the caller can break the tie. A missing
@@ -35,8 +34,8 @@
         case (nil, nil): nil
         case (_?, nil): true
         case (nil, _?): false
-        case (let left?, let right?) where left == right: nil
-        case (let left?, let right?): descending ? !(left < right) : left < right
+        // A descending order inverts the result. Splitting this case in two makes sorting take twice as long.
+        case (let left?, let right?): left == right ? nil : (left < right) != descending
         }
     }
 }
