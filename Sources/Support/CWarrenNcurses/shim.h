@@ -30,6 +30,10 @@
 #undef tab
 #undef bell
 
+// Swift imports `WINDOW *` as a typed pointer where the structure is public (Debian 12), and as an opaque pointer where it
+// is not (ncurses 6.5). This name means the right one on both.
+typedef WINDOW *warren_window;
+
 // -- What curses keeps in variables and macros
 
 static inline WINDOW *warren_stdscr(void) { return stdscr; }

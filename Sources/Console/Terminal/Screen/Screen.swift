@@ -50,7 +50,7 @@ package final class Screen {
     let waker: Waker
     let signals: Signals
     /// The invisible curses window through which input is read.
-    let inputPad: UnsafeMutablePointer<WINDOW>
+    let inputPad: warren_window
     var lastInput = ContinuousClock.now
     var decoder = KeyDecoder()
     /// The frame that is on the terminal; nil if the next frame must be drawn in full.
@@ -331,7 +331,7 @@ package final class Screen {
 
     /// Makes curses report each key at once, without echo or line editing. It also makes curses recognise pastes, and
     /// mouse events if `hasMouse` is set.
-    private static func startInput(_ pad: UnsafeMutablePointer<WINDOW>, hasMouse: Bool) {
+    private static func startInput(_ pad: warren_window, hasMouse: Bool) {
         raw()
         noecho()
         nonl()
