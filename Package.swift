@@ -192,14 +192,14 @@ let support: [Target] = [
     module("Support/POSIX", []),
     // CRC-32C by the processor's instruction, which Swift has no way to ask for.
     .target(name: "CWarrenJournal", path: "Sources/Support/CWarrenJournal", cSettings: hotC),
-    systemLibrary("CWarrenNcurses", apt: "libncursesw5-dev", dnf: "ncurses-devel"),
-    systemLibrary("CWarrenMalloc", apt: "libc6-dev", dnf: "glibc-devel"),
+    systemLibrary("CWarrenNcurses", pkgConfig: "ncursesw", apt: "libncurses-dev", dnf: "ncurses-devel"),
+    systemLibrary("CWarrenMalloc", pkgConfig: nil, apt: "libc6-dev", dnf: "glibc-devel"),
     // Recordings are gzip files, which zlib can write in pieces and read up to a cut. Bodies may be packed too.
-    systemLibrary("CWarrenZlib", apt: "zlib1g-dev", dnf: "zlib-devel"),
+    systemLibrary("CWarrenZlib", pkgConfig: "zlib", apt: "zlib1g-dev", dnf: "zlib-devel"),
     // The hash functions of passwords, from the system: a package would add a quarter to the build.
-    systemLibrary("CWarrenDigest", apt: "libmd-dev", dnf: "libmd-devel"),
+    systemLibrary("CWarrenDigest", pkgConfig: "libmd", apt: "libmd-dev", dnf: "libmd-devel"),
     // Regular expressions by PCRE2, the library that RabbitMQ reads them with.
-    systemLibrary("CWarrenPCRE2", apt: "libpcre2-dev", dnf: "pcre2-devel"),
+    systemLibrary("CWarrenPCRE2", pkgConfig: "libpcre2-8", apt: "libpcre2-dev", dnf: "pcre2-devel"),
 ]
 
 // MARK: Tests and tools
@@ -394,8 +394,9 @@ if tool == "benchmarks" {
         resources: resources, swiftSettings: settings + flags, linkerSettings: linked)
 }
 
-func systemLibrary(_ name: String, apt: String, dnf: String) -> Target {
-    .systemLibrary(name: name, path: "Sources/Support/" + name, providers: [.apt([apt]), .yum([dnf])])
+func systemLibrary(_ name: String, pkgConfig: String?, apt: String, dnf: String) -> Target {
+    .systemLibrary(
+        name: name, path: "Sources/Support/" + name, pkgConfig: pkgConfig, providers: [.apt([apt]), .yum([dnf])])
 }
 
 @MainActor func test(_ path: String, _ imports: [String], exclude: [String] = []) -> Target {

@@ -21,8 +21,8 @@
 #include <unistd.h>
 #include <wchar.h>
 
-#include <ncursesw/curses.h>
-#include <ncursesw/term.h>
+#include <curses.h>
+#include <term.h>
 
 // term.h defines words like `lines` and `columns` as macros of the current terminal; Swift must not see them.
 #undef lines

@@ -15,10 +15,12 @@ pytestmark = pytest.mark.main
 
 SCRIPTS = ["run", "Tests/run", "Tests/Tools/build", "Tests/Tools/logged", "Tests/Tools/prepare", "Tests/Tools/reports.py"]
 # The only real programs on the PATH.
-TOOLS = "awk bash cat cp dirname env find flock grep mkdir mv nproc readlink rm sed sort tail touch xargs".split()
+TOOLS = "awk bash cat cp df dirname du env find flock grep mkdir mv nproc readlink rm sed sort tail touch uname xargs".split()
 # Compiles the source only if it has changed, and prints it as the compiler's diagnostics. Its warren prints its arguments.
 SWIFT = r"""
 [ "$1" = build ] || exit 0
+echo "$@" >>calls
+[ ! -e mishap ] || . ./mishap
 echo "[1/2] Compiling" && echo "$PWD/.build/quick/checkouts/nio/Sources/A.swift:1:1: warning: not ours"
 mkdir -p "$3/release"
 [ Sources/main.swift -nt "$3/release/warren" ] || exit 0
@@ -38,12 +40,14 @@ class Checkout:
             (root / "bin" / tool).symlink_to(shutil.which(tool))
         (root / "Package.swift").touch()
         self.write_source("")
-        for name, text in {"swift": SWIFT, "clang": "cat", "git": "", "id": "echo 1000", "prints-arguments": 'echo "$@"'}.items():
+        for name, text in {"swift": SWIFT, "clang": "cat", "git": "", "pkg-config": "", "id": "echo 1000", "prints-arguments": 'echo "$@"'}.items():
             self.write_program(f"bin/{name}", text)
 
     def write_program(self, path, text):
         file = self.root / path
         file.parent.mkdir(parents=True, exist_ok=True)
+        # It may be a link to a real program.
+        file.unlink(missing_ok=True)
         file.write_text(f"#!/usr/bin/env bash\n{text}\n")
         file.chmod(0o755)
 
@@ -83,7 +87,7 @@ def test_run_builds_once_keeps_the_compiler_quiet_and_hands_its_arguments_to_war
 
 def test_in_a_terminal_the_progress_stays_on_one_line(checkout):
     [line] = [line for line in checkout.run_in_terminal("run").split("\r\n") if "Building" in line]
-    assert line.count("\rBuilding Warren: ") >= 2 and line.endswith("done")
+    assert line.count("\r\x1b[KBuilding Warren: ") >= 2 and line.endswith("done")
 
 
 def test_run_needs_no_build_after_that_of_the_tests(checkout):
@@ -137,6 +141,76 @@ def test_a_warning_in_a_file_that_run_has_compiled_fails_the_strict_build_until_
     assert checkout.run("Tests/Tools/build", "strict").returncode == 0
 
 
+def test_the_progress_says_how_far_the_build_is(checkout):
+    # Time is the subject: the line is drawn once a second.
+    checkout.write_program("mishap", f'echo "[12/540] Compiling"; {shutil.which("sleep")} 4')
+    assert ", step 12 of 540" in checkout.run_in_terminal("run")
+
+
+@pytest.mark.parametrize("program, answer, words", [
+    ("uname", "Darwin", "only on Linux, and this is Darwin. Use the Dockerfile"),
+    ("swift", "Swift version 5.10.1 (swift-5.10.1-RELEASE)", "This is Swift 5.10, and Warren requires 6.2"),
+    ("df", "heading\n/dev/sda 9000 8500 500 95% /", "only 500 MB are free")])
+def test_a_machine_that_cannot_build_is_told_so_in_one_line_before_the_build(checkout, program, answer, words):
+    checkout.write_program(f"bin/{program}", f'echo "{answer}"')
+    done = checkout.run("run")
+    [line] = done.stderr.splitlines()
+    assert done.returncode == 1 and words in line
+
+
+@pytest.mark.parametrize("about", ["Swift version 6.2", "Swift version 6.10-dev", "Swift version 10.0.1", "a toolchain of my own"])
+def test_a_newer_or_unknown_swift_is_accepted(checkout, about):
+    checkout.write_program("bin/swift", f"echo {about}")
+    assert checkout.run("Tests/Tools/prepare", "system").returncode == 0
+
+
+@pytest.mark.parametrize("free_gib, container_limit, jobs", [(64, "max", 16), (4, "max", 3), (64, 2 << 30, 1), (0, "max", 1)])
+def test_no_more_compilers_start_than_the_memory_allows(checkout, free_gib, container_limit, jobs):
+    checkout.write_program("bin/nproc", "echo 16")
+    memory = f"MemAvailable: {free_gib << 20} kB\n{container_limit}"
+    checkout.write_program("bin/cat", f'[ "$1" = /proc/meminfo ] || exec {shutil.which("cat")} "$@"; echo "{memory}"')
+    checkout.run("run")
+    assert f"--jobs {jobs} " in (checkout.root / "calls").read_text()
+
+
+# The words of Swift 6.3.1.
+STALE_HEADER = "fatal error: file '/usr/include/linux/errno.h' has been modified since the precompiled header 'a.pch' was built"
+KILLED = "error: compile command failed due to signal 9 (use -v to see invocation)"
+
+
+def test_the_build_drops_a_precompiled_header_that_the_compiler_refuses(checkout):
+    checkout.write_program("bin/clang", 'cat; touch "${@: -1}" 2>/dev/null; true')
+    checkout.write_program("mishap", f'[ ! -e "$3/standard-library.h.pch" ] || {{ echo "{STALE_HEADER}"; exit 1; }}')
+    done = checkout.run("run")
+    assert done.stdout == "demo\n" and "continues without them" in done.stderr
+
+
+def test_the_build_goes_on_if_the_headers_cannot_be_precompiled(checkout):
+    checkout.write_program("bin/clang", 'cat; [[ $* != *c++-header* ]]')
+    assert checkout.run("run").stdout == "demo\n"
+
+
+@pytest.mark.parametrize("death", [f'echo "{KILLED}"; exit 1', "exit 1", "kill -KILL $$"])
+def test_the_build_survives_one_killed_compiler(checkout, death):
+    checkout.write_program("mishap", f"rm mishap; {death}")
+    assert checkout.run("run").stdout == "demo\n"
+
+
+@pytest.mark.parametrize("error, advice", [(KILLED, "lack of memory"), ("error: No space left on device", "The disk is full")])
+def test_without_memory_or_disk_the_last_line_says_what_to_do_and_the_next_run_continues(checkout, error, advice):
+    checkout.write_program("mishap", f'echo "{error}"; exit 1')
+    done = checkout.run("run")
+    assert done.returncode == 1 and advice in done.stderr.splitlines()[-1] and error not in done.stderr
+    (checkout.root / "mishap").unlink()
+    assert checkout.run("run").stdout == "demo\n"
+
+
+def test_a_library_in_another_prefix_is_found_when_the_program_starts(checkout):
+    checkout.write_program("bin/pkg-config", "echo -L/opt/ncurses/lib")
+    checkout.run("run")
+    assert "-rpath -Xlinker /opt/ncurses/lib" in (checkout.root / "calls").read_text()
+
+
 @pytest.fixture
 def without_ncurses(checkout):
     shutil.copy(checkout.root / "bin/clang", checkout.root / "bin/working-clang")
@@ -147,14 +221,14 @@ def without_ncurses(checkout):
 def test_without_apt_the_missing_packages_are_named_for_apt_and_dnf(without_ncurses):
     done = without_ncurses.run("run")
     assert done.returncode == 1
-    assert "apt-get install libncursesw5-dev\n" in done.stderr and "dnf install ncurses-devel\n" in done.stderr
+    assert "apt-get install libncurses-dev\n" in done.stderr and "dnf install ncurses-devel\n" in done.stderr
 
 
 def test_without_a_terminal_sudo_asks_nothing_and_its_failure_says_what_to_run(without_ncurses):
     without_ncurses.write_program("bin/apt-get", "")
     without_ncurses.write_program("bin/sudo", '[ "$1" != -n ]')
     done = without_ncurses.run("run")
-    assert done.returncode == 1 and "+ sudo -n apt-get" in done.stderr and "apt-get install libncursesw5-dev\n" in done.stderr
+    assert done.returncode == 1 and "+ sudo -n apt-get" in done.stderr and "apt-get install libncurses-dev\n" in done.stderr
 
 
 def test_the_install_command_is_printed_before_it_runs_even_after_a_failed_update(without_ncurses):
@@ -162,14 +236,14 @@ def test_the_install_command_is_printed_before_it_runs_even_after_a_failed_updat
     without_ncurses.write_program("bin/sudo", '"$@"')
     lines = without_ncurses.run_in_terminal("run").splitlines()
     announced = lines[lines.index("apt has run install") - 1]
-    assert announced.startswith("+ sudo env") and announced.endswith("libncursesw5-dev")
+    assert announced.startswith("+ sudo env") and announced.endswith("libncurses-dev")
 
 
 def test_a_package_that_does_not_help_is_reported_with_the_output_of_the_compiler(without_ncurses):
     without_ncurses.write_program("bin/apt-get", "")
     without_ncurses.write_program("bin/sudo", "")
     done = without_ncurses.run("run")
-    assert done.returncode == 1 and "cannot be used" in done.stderr and "ncursesw/curses.h" in done.stderr
+    assert done.returncode == 1 and "cannot be used" in done.stderr and "curses.h" in done.stderr
 
 
 def run_tests(checkout, *mode, pytest_script="", download_status=0, skipped_test="slow"):
