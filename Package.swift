@@ -133,11 +133,12 @@ let client: [Target] = [
     module(
         "Client/ManagementClient",
         [
-            "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "NIOCore", "NIOHTTP1",
+            "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
             "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
         ], flags: small),
     module(
-        "Client/AMQPClient", ["AMQP", "Proxy", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"], flags: hot),
+        "Client/AMQPClient", ["AMQP", "Proxy", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"],
+        flags: hot),
     module("Client/Config", ["Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
     module("Client/Proxy", []),
 ]
@@ -364,7 +365,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-system.git", from: "1.8.0"),
         // The names in a client's certificate.
         .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-        // The levels and lines of the broker's log.
+        // The log of the broker's events and of the client's requests.
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         // Themes and configuration are YAML files that people write.
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),

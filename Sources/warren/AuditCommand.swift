@@ -9,7 +9,7 @@ import WarrenManagementModel
 import WarrenRemote
 
 /// `warren audit`: the paths on which a broker can lose messages.
-struct AuditCommand: AsyncParsableCommand, Subcommand {
+struct AuditCommand: AsyncParsableCommand, LoggingCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json, sarif, markdown
     }
@@ -55,6 +55,8 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
 
     @Flag(help: "List the rules and exit.")
     var listRules = false
+
+    @OptionGroup var logging: LogOptions
 
     private var vhost: String? { remote.vhost }
 

@@ -11,7 +11,7 @@ import WarrenRemote
 import WarrenReports
 
 /// `warren check`: the console's diagnosis, for cron, CI and scripts.
-struct CheckCommand: AsyncParsableCommand, Subcommand {
+struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json, nagios, prometheus
     }
@@ -58,6 +58,8 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
         help: ArgumentHelp(
             "Also write what was read to a file, as a fixture for tests.", valueName: "file", visibility: .private))
     var readings: String?
+
+    @OptionGroup var logging: LogOptions
 
     func validate() throws {
         for (option, value) in [("--for", time), ("--timeout", timeout), ("--wait", gate.wait ?? 0)]

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Logging
 import WarrenAMQPServer
 import WarrenConfig
 import WarrenConsoleApp
@@ -12,7 +13,7 @@ import WarrenRemote
 import WarrenTerminal
 
 /// `warren` without a subcommand: the console, on a remote broker or on the one in this process.
-struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
+struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Open the console.",
         discussion: """
@@ -31,6 +32,9 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
+    @OptionGroup var logging: LogOptions
+
+    var logsByDefault: Bool { addresses.isEmpty && !remote.namesBroker }
 
     func run() async throws {
         // This is the default command, so a mistyped subcommand arrives here as an address.
@@ -66,8 +70,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         var settings = try display.settings(label: isEphemeral ? "ephemeral" : nil)
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity
-        let log = EventLog.ofConsole()
-        defer { log?.finish() }
+        let log = EventLog(.program)
+        defer { log.finish() }
         let services = try await ConsoleSession.beforeScreen(isEphemeral: isEphemeral) {
             try await broker.start(defaultPort: 5672, login: remote.login, tls: broker.tls.load(log), log: log)
         }

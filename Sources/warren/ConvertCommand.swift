@@ -10,7 +10,7 @@ import WarrenMessagesModel
 import WarrenRemote
 
 extension MessagesCommand {
-    struct Convert: AsyncParsableCommand, Subcommand {
+    struct Convert: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Convert classic queues to quorum queues, with their bindings, settings and messages.",
             usage: "warren messages convert [<options>] <address> <queue> ...",
@@ -29,6 +29,7 @@ extension MessagesCommand {
             help: "Convert even if messages cannot keep their exchange or key, so that retries through these are lost.")
         var allowReaddressing = false
         @OptionGroup var options: Consent
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             // Any number of further queues may follow the first.

@@ -17,7 +17,7 @@ struct DefinitionsCommand: Subcommand {
 
     private static let vhostHelp = "A context's vhost is ignored here: without --vhost, all vhosts are included."
 
-    struct Export: AsyncParsableCommand, Subcommand {
+    struct Export: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write the definitions to a new file that only you can read.",
             usage: "warren definitions export [<options>] [<address> ...] <file>",
@@ -34,6 +34,8 @@ struct DefinitionsCommand: Subcommand {
                 valueName: "address-or-file"), completion: .file())
         var words: [String] = []
 
+        @OptionGroup var logging: LogOptions
+
         func run() async throws {
             let operands = try Operands(words, ["FILE"], at: remote, for: .reading)
             let file = operands.values[0]
@@ -46,7 +48,7 @@ struct DefinitionsCommand: Subcommand {
         }
     }
 
-    struct Diff: AsyncParsableCommand, Subcommand {
+    struct Diff: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.",
             usage: "warren definitions diff [<options>] [<address> ...] <file>",
@@ -57,6 +59,7 @@ struct DefinitionsCommand: Subcommand {
 
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             let (remote, file) = try source.brokerAndFile(remote, for: .reading)
@@ -68,7 +71,7 @@ struct DefinitionsCommand: Subcommand {
         }
     }
 
-    struct Import: AsyncParsableCommand, Subcommand {
+    struct Import: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "List the differences, and import them with --yes. No definition is deleted.",
             usage: "warren definitions import [<options>] <address> ... <file>",
@@ -81,6 +84,7 @@ struct DefinitionsCommand: Subcommand {
         @OptionGroup var source: SourceOptions
         @Flag(help: "Import the differences.") var yes = false
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             let (remote, file) = try source.brokerAndFile(remote, for: .changing)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import Logging
 import WarrenAMQPClient
 import WarrenAMQPServer
 import WarrenBasics
@@ -15,7 +16,7 @@ import WarrenPanelKit
 import WarrenTerminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.
-struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
+struct DemoCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
         abstract: "Open the console on a throw-away cluster with traffic.",
@@ -31,14 +32,17 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @OptionGroup(title: "The broker") var broker: BrokerOptions
     @OptionGroup(title: "The broker") var login: LoginOptions
     @OptionGroup(title: "The console") var display: DisplayOptions
+    @OptionGroup var logging: LogOptions
+
+    var logsByDefault: Bool { true }
 
     /// Starts the demo's broker, and runs the console on it, or the demo's script if there is no terminal. Stops the
     /// broker afterwards.
     func run() async throws {
         var settings = try demoSettings()
         let broker = demoBroker
-        let log = EventLog.ofConsole()
-        defer { log?.finish() }
+        let log = EventLog(.program)
+        defer { log.finish() }
         let services = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
             try await broker.start(defaultPort: 0, login: login, tls: broker.tls.load(log), log: log)
         }

@@ -25,16 +25,18 @@ struct DrillCommand: Subcommand {
     /// The width of the column with the drills' names.
     private static let nameWidth = 12
 
-    struct List: Subcommand {
+    struct List: LoggingCommand {
         static let configuration = CommandConfiguration(abstract: "List the drills and the claims they test.")
         static let helpPage = HelpPage(examples: ["warren drill list": "the name and the claim of each drill"])
+
+        @OptionGroup var logging: LogOptions
 
         func run() {
             for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, nameWidth))  \(drill.claim)") }
         }
     }
 
-    struct Run: AsyncParsableCommand, Subcommand {
+    struct Run: AsyncParsableCommand, LoggingCommand {
         enum Format: String, ExpressibleByArgument, CaseIterable {
             case text, json
         }
@@ -108,6 +110,8 @@ struct DrillCommand: Subcommand {
 
         @Option(help: "text or json.")
         var format = Format.text
+
+        @OptionGroup var logging: LogOptions
 
         /// How long the cleanup after a signal may take. It has to restart crashed nodes, which may take minutes.
         private static let cleanupPatience = Duration.seconds(600)

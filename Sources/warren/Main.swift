@@ -15,6 +15,7 @@ enum Main {
             try WarrenCommand.checkSubcommands(in: CommandLine.arguments.dropFirst())
             parsedCommand = try WarrenCommand.parseAsRoot()
             try refuseForeignOptions(of: type(of: parsedCommand))
+            try (parsedCommand as? any LoggingCommand)?.startLog()
         } catch {
             end(with: error)
         }

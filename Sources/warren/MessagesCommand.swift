@@ -24,7 +24,7 @@ struct MessagesCommand: Subcommand {
         "warren messages move localhost orders.dlq --to-origin": "send dead letters back"
     ])
 
-    struct Save: AsyncParsableCommand, Subcommand {
+    struct Save: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write the ready messages to a JSON Lines file that only you can read.",
             usage: "warren messages save [<options>] <address> ... <queue> <file>",
@@ -42,6 +42,7 @@ struct MessagesCommand: Subcommand {
                 valueName: "address-queue-file"), completion: .file()) var words: [String] = []
         @Flag(help: "Remove each message from the queue once it is on disk.") var take = false
         @OptionGroup var options: Options
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             var (options, names) = try options.splittingOperands(words, ["QUEUE", "FILE"])
@@ -64,7 +65,7 @@ struct MessagesCommand: Subcommand {
         }
     }
 
-    struct Restore: AsyncParsableCommand, Subcommand {
+    struct Restore: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Publish the messages of a file to a queue. The file is kept.",
             usage: "warren messages restore [<options>] <address> <file> [<queue>]",
@@ -82,6 +83,7 @@ struct MessagesCommand: Subcommand {
                 valueName: "address-file-queue"), completion: .file()) var words: [String] = []
         @Option(help: ArgumentHelp("Begin at this line of the file.", valueName: "number")) var fromLine: Int?
         @OptionGroup var options: Options
+        @OptionGroup var logging: LogOptions
 
         func validate() throws {
             if let fromLine, fromLine < 1 { throw ValidationError("--from-line counts from 1") }
@@ -125,7 +127,7 @@ struct MessagesCommand: Subcommand {
         }
     }
 
-    struct Move: AsyncParsableCommand, Subcommand {
+    struct Move: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Move the ready messages to another queue, on any broker, or back to where they failed.",
             usage: "warren messages move [<options>] <address> ... <queue> (--to <queue> | --to-origin)")
@@ -147,6 +149,7 @@ struct MessagesCommand: Subcommand {
                 "The target vhost; defaults to that of its context, or of the source.", valueName: "name"))
         var toVhost: String?
         @OptionGroup var options: Options
+        @OptionGroup var logging: LogOptions
 
         func validate() throws {
             let hasTargetQueue = to != nil

@@ -8,7 +8,7 @@ import WarrenMessages
 import WarrenProxy
 
 /// `warren perf`: load on one broker, or on several side by side.
-struct PerfCommand: AsyncParsableCommand, Subcommand {
+struct PerfCommand: AsyncParsableCommand, LoggingCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json
     }
@@ -85,6 +85,8 @@ struct PerfCommand: AsyncParsableCommand, Subcommand {
 
     @Option(help: "text or json.")
     var format = Format.text
+
+    @OptionGroup var logging: LogOptions
 
     /// How long the queues may take to be deleted after ctrl-c.
     private static let deletionPatience = Duration.seconds(5)

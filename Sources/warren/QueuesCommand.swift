@@ -22,7 +22,7 @@ struct QueuesCommand: Subcommand {
         "warren queues purge localhost orders": "ask, then delete the ready messages of orders",
     ])
 
-    struct List: AsyncParsableCommand, Subcommand {
+    struct List: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Print the queues, the fullest first.",
             discussion: """
@@ -43,6 +43,7 @@ struct QueuesCommand: Subcommand {
         var filter = ""
         @Option(help: "Format of the list.") var format = SnapshotCommand.Format.text
         @OptionGroup(title: "The broker") var remote: EndpointOptions
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             let filterOperators: Set<Character> = ["*", "<", ">", "~", "!"]
@@ -59,7 +60,7 @@ struct QueuesCommand: Subcommand {
         }
     }
 
-    struct Declare: AsyncParsableCommand, Subcommand {
+    struct Declare: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Declare queues.", usage: "warren queues declare [<options>] <address> <queue> ...",
             discussion: "It asks first only if a new queue would change where messages go.")
@@ -82,6 +83,7 @@ struct QueuesCommand: Subcommand {
         )
         var arguments: [String] = []
         @OptionGroup var change: Change
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             try await change.run(on: words, asksAlways: false) { console, id in
@@ -100,7 +102,7 @@ struct QueuesCommand: Subcommand {
         }
     }
 
-    struct Purge: AsyncParsableCommand, Subcommand {
+    struct Purge: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Delete the ready messages of queues.",
             usage: "warren queues purge [<options>] <address> <queue> ...",
@@ -117,6 +119,7 @@ struct QueuesCommand: Subcommand {
         @Argument(help: Change.wordsHelp) var words: [String] = []
         @Flag(help: "Save the messages to a file first. The console's U key restores them.") var keepCopy = false
         @OptionGroup var change: Change
+        @OptionGroup var logging: LogOptions
 
         func run() async throws {
             try await change.run(on: words, asksAlways: true) { console, id in

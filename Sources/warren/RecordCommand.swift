@@ -12,7 +12,7 @@ import WarrenRemote
 import WarrenReports
 
 /// `warren record`: writes what a console would see, without a terminal.
-struct RecordCommand: AsyncParsableCommand, Subcommand {
+struct RecordCommand: AsyncParsableCommand, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "record", abstract: "Write what the console sees to a file.",
         discussion: """
@@ -35,6 +35,7 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
     var probe = false
 
     @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+    @OptionGroup var logging: LogOptions
 
     func validate() throws {
         guard (1...1_000).contains(limit) else { throw ValidationError("--limit \(limit): use 1 to 1000 MB") }

@@ -6,7 +6,7 @@ import WarrenReports
 import WarrenTerminal
 
 /// `warren replay`: the console on a recording, or its report.
-struct ReplayCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
+struct ReplayCommand: AsyncParsableCommand, ConsoleHost, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay", abstract: "Open the console on a recording, or report on it.",
         usage: "warren replay [<options>] <file>")
@@ -24,6 +24,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @Option(help: ArgumentHelp("End the report at this time of day.", valueName: "time"), transform: secondsOfDay)
     var until: Int?
     @OptionGroup var display: DisplayOptions
+    @OptionGroup var logging: LogOptions
 
     private static func secondsOfDay(_ text: String) throws -> Int {
         guard let seconds = LocalClock.secondsOfDay(text) else { throw ValidationError("use HH:MM or HH:MM:SS") }

@@ -7,7 +7,7 @@ import WarrenLocalCluster
 import WarrenManagementServer
 
 /// `warren serve`: the broker without the console.
-struct ServeCommand: AsyncParsableCommand, Subcommand {
+struct ServeCommand: AsyncParsableCommand, LoggingCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
         abstract: "Run only the broker. See its --help for options.",
@@ -21,6 +21,7 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
             The default login is guest/guest, from this machine only. --user with --password-file adds an \
             administrator with full permissions. Durable data is stored in --data, by default in
             $XDG_STATE_HOME/warren/data, or in $XDG_STATE_HOME/warren/cluster-3 for a three-node cluster.
+            Refused logins, closed connections, blocked publishers and elections are logged to standard error.
             """)
     static let helpPage = HelpPage(examples: [
         "warren serve --nodes 3 --data ./data": "a cluster that keeps its messages in ./data"
@@ -29,13 +30,12 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
     @OptionGroup var broker: BrokerOptions
     @OptionGroup var login: LoginOptions
 
-    @Option(
-        name: .customLong("log-level"),
-        help: "What to log to standard error: refused logins, closed connections, blocked publishers, elections.")
-    var logLevel = LogLevelOption.info
-
     @Flag(name: .customLong("tls-only"), help: "Listen on TLS ports only.")
     var isTLSOnly = false
+
+    @OptionGroup var logging: LogOptions
+
+    var logsByDefault: Bool { true }
 
     func validate() throws {
         guard isTLSOnly else { return }
@@ -49,7 +49,7 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
 
     func run() async throws {
         let signals = StopSignals()
-        let log = EventLog(logLevel.level, to: .standardError)
+        let log = EventLog(.program)
         defer { log.finish() }
         let tls = try broker.tls.load(log)
         let reloadSignal = tls.map { ReloadSignal($0, log: log) }
@@ -77,18 +77,5 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
         await signals.wait()
         try await services.stop()
         if let failure = await storageWatcher.value { throw Failure(failure.description, .ioError) }
-    }
-}
-
-/// The values of `--log-level`: the lowest level that is written.
-enum LogLevelOption: String, ExpressibleByArgument, CaseIterable {
-    case info, warning, error
-
-    var level: Logger.Level {
-        switch self {
-        case .info: .info
-        case .warning: .warning
-        case .error: .error
-        }
     }
 }

@@ -11,7 +11,7 @@ import WarrenRemote
 import WarrenTerminal
 
 /// `warren snapshot`: prints the state of a broker once, as text or JSON.
-struct SnapshotCommand: AsyncParsableCommand, Subcommand {
+struct SnapshotCommand: AsyncParsableCommand, LoggingCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json
     }
@@ -48,6 +48,8 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
     @Option(
         help: ArgumentHelp("Draw the panel as on a screen of this size.", valueName: "120x40"), transform: Self.size)
     var size: Size?
+
+    @OptionGroup var logging: LogOptions
 
     private static let panels = PanelID.allCases.map(\.name)
 

@@ -1,3 +1,4 @@
+internal import Logging
 package import NIOCore
 internal import NIOPosix
 package import WarrenAMQP
@@ -23,6 +24,7 @@ package final class ClientConnection: Sendable {
     }
 
     package static let connectTimeout = TimeAmount.seconds(5)
+    private static let logger = Logger(label: "warren.amqp")
 
     /// Connects and logs in, on an event loop of `group`, or of the process's shared group if that is nil. If the
     /// broker sends nothing for two heartbeat intervals, even during the login, the connection ends and every pending
@@ -34,6 +36,25 @@ package final class ClientConnection: Sendable {
         greeting: ClientGreeting = ClientGreeting()
     ) async throws(ClientError) -> ClientConnection {
         if let reason = uri.hooks?.obstacle() { throw .unreachable("\(uri): \(reason)") }
+        let start = ContinuousClock.now
+        func log(_ result: String) {
+            let milliseconds = Int(start.duration(to: .now) / .milliseconds(1))
+            logger.debug("AMQP \(uri), vhost '\(uri.virtualHost)': \(result), \(milliseconds) ms")
+        }
+        do {
+            let connection = try await connect(uri, on: group, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
+            log("connected")
+            return connection
+        } catch {
+            // The broker's own words stay out of the log, because they may quote the login.
+            if case .refused(let code, _) = error { log("refused with \(code)") } else { log(error.description) }
+            throw error
+        }
+    }
+
+    private static func connect(
+        _ uri: AMQPURI, on group: (any EventLoopGroup)?, heartbeatSeconds: UInt16, greeting: ClientGreeting
+    ) async throws(ClientError) -> ClientConnection {
         // A token is sent in place of the password.
         var uriWithToken = uri
         if let token = await uri.hooks?.token?() { uriWithToken.password = token }

@@ -70,6 +70,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     private func finish() {
         guard var reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
         reply.time = sentAt?.duration(to: .now) ?? .zero
+        reply.size = bodyBytes
         result.succeed(reply)
     }
 

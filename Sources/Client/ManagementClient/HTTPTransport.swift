@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Logging
 import NIOCore
 import NIOHTTP1
 import NIOHTTPCompression
@@ -41,6 +42,8 @@ final class HTTPTransport: Sendable {
         var location: String?
         /// From sending the request to the end of the reply.
         var time = Duration.zero
+        /// The bytes of the body after decompression, including those that went to a sink.
+        var size = 0
     }
 
     /// A connection for GET requests is closed after it has been idle for this time.
@@ -169,17 +172,26 @@ final class HTTPTransport: Sendable {
     /// Sends a request with this `Authorization` header and returns the reply, whatever its status. Nothing is sent
     /// while `obstacle` reports a reason, such as a tunnel that is down.
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
-        if let reason = obstacle() { throw .unreachable(address, reason: .other(reason), atProxy: true) }
+        if let reason = obstacle() {
+            // The reason may quote the output of the tunnel's command, so it stays out of the log.
+            let unsent = EndpointError.tunnelFailed(reason: "the tunnel is down")
+            Logger.client.request(request, to: address, .failure(unsent), after: .zero)
+            throw .unreachable(address, reason: .other(reason), atProxy: true)
+        }
+        let start = ContinuousClock.now
+        let outcome: Result<Reply, EndpointError>
         do {
             let message = try HTTPClient.Request(
                 url: address + request.path, method: request.method, headers: headers(of: request, authorization),
                 body: request.body.map { .byteBuffer($0) })
             let exchange = HTTPExchange(
                 message, client: request.method == .GET ? readClient : changeClient, limits: limits, sink: request.sink)
-            return try await run(exchange)
+            outcome = .success(try await run(exchange))
         } catch {
-            throw endpointError(error, of: request)
+            outcome = .failure(endpointError(error, of: request))
         }
+        Logger.client.request(request, to: address, outcome, after: .now - start)
+        return try outcome.get()
     }
 
     /// Starts an exchange and waits for its reply, until the request timeout or until the task is cancelled.

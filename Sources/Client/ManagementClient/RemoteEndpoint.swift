@@ -1,3 +1,4 @@
+import Logging
 import NIOCore
 import NIOHTTP1
 import Synchronization
@@ -78,9 +79,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = cachedCapabilities.withLock({ $0 }) { return capabilities }
-        let knownFromOverview = EndpointCapabilities(remote: try await overviewOfVerifiedBroker())
-        var capabilities = try await probe(knownFromOverview)
+        let overview = try await overviewOfVerifiedBroker()
+        var capabilities = try await probe(EndpointCapabilities(remote: overview))
         capabilities.user = try await user()
+        Logger.client.conclusions(capabilities, from: overview, at: address)
         cachedCapabilities.withLock { $0 = capabilities }
         return capabilities
     }

@@ -86,6 +86,7 @@ def test_every_command_follows_the_same_rules(binary, warren, broker, tmp_path):
         uses_amqp = name.startswith("messages ") or name in ("console", "record", "queues purge")
         assert ("  --amqp " in text) == uses_amqp, name
         assert ("  --metrics " in text) == (name in ("console", "record", "check", "snapshot")), name
+        assert everything[name] or ("  --log-file " in text and "  --log-level " in text), name
         if "  --fail-on" in text:
             assert "values: note, warning, critical, never" in " ".join(text.split()), name
     assert "--refresh" not in warren("replay", "--help").stdout

@@ -1,10 +1,7 @@
 import Dispatch
-package import Foundation
 package import Logging
 import Synchronization
-import WarrenBasics
 package import WarrenEngine
-import WarrenPOSIX
 
 /// The log of the brokers' events, one line each. The first of several equal events is written at once, the others are
 /// counted and reported later.
@@ -34,36 +31,7 @@ package final class EventLog: Sendable {
     private let queue = DispatchQueue(label: "warren.log")
     private let counts = Mutex(Counts())
 
-    /// Writes lines of this level and above to a file that is open for writing. Control characters are made visible.
-    package init(_ level: Logger.Level, to file: FileHandle) {
-        var logger = Logger(label: "warren") { _ in LineHandler(file: file) }
-        logger.logLevel = level
-        self.logger = logger
-    }
-
-    package struct Unwritable: Error, CustomStringConvertible {
-        package let description: String
-    }
-
-    /// Opens a log file for appending, readable only by its owner. A file that has grown too large is emptied first.
-    /// - Throws: If the file or its directory cannot be written.
-    package static func openFile(_ name: String, in folder: URL) throws(Unwritable) -> FileHandle {
-        // If the directory cannot be created, `open` fails and says why.
-        try? FileManager.default.createDirectory(
-            at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        let file = folder.appending(path: name).path(percentEncoded: false)
-        let size = try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int
-        let isTooLarge = (size ?? 0) > maxFileBytes
-        let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | (isTooLarge ? O_TRUNC : 0)
-        let descriptor = open(file, flags, 0o600)
-        guard descriptor >= 0 else {
-            throw Unwritable(description: "\(file) cannot be written: \(String(cString: strerror(errno)))")
-        }
-        return FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-    }
-
-    /// A log file that is larger than this is emptied when it is opened.
-    private static let maxFileBytes = 4 << 20
+    package init(_ logger: Logger) { self.logger = logger }
 
     /// Logs an event of a node, or only counts it if it is a repeat or if too many events have been written. The counts
     /// are written at the end of the summary interval.
@@ -128,23 +96,5 @@ extension BrokerEvent.Level {
         case .warning: .warning
         case .error: .error
         }
-    }
-}
-
-/// Writes "TIME LEVEL TEXT" for each event, the time in UTC.
-private struct LineHandler: LogHandler {
-    let file: FileHandle
-    var logLevel = Logger.Level.info
-    var metadata: Logger.Metadata = [:]
-
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-        get { metadata[key] }
-        set { metadata[key] = newValue }
-    }
-
-    func log(event: LogEvent) {
-        let time = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
-        // Ignore a full disk or a closed pipe: neither may end the broker.
-        try? file.write(contentsOf: Data("\(time) \(event.level) \(event.message.description.visible)\n".utf8))
     }
 }
