@@ -201,6 +201,7 @@ struct DrillCommand: Subcommand {
                     // An invalid --management is reported below.
                     management: management.first.flatMap { try? EndpointURL($0) })
             }
+            for warning in nodes.compactMap(\.verificationWarning) { Main.warn(warning) }
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
             let endpoints = try managementEndpoints(loggingInLike: nodes[0], environment: environment)
             var target = DrillTarget(nodes: nodes, management: endpoints)

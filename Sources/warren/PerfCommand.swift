@@ -117,6 +117,7 @@ struct PerfCommand: AsyncParsableCommand, LoggingCommand {
 
     func run() async throws {
         let brokers = try Failure.reading("--uri") { try AMQPURI.read(uris, allowsInsecure: true) }
+        for warning in brokers.compactMap(\.verificationWarning) { Main.warn(warning) }
         if Build.isQuick {
             Main.warn("this is the quick build, which is only partly optimised. For benchmarks, build with ./release")
         }

@@ -111,6 +111,13 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         self.tls = tls
     }
 
+    /// What to tell the user if the URI switches off the verification of the broker's certificate; otherwise nil.
+    package var verificationWarning: String? {
+        guard tls?.verifies == false else { return nil }
+        return "verify_none accepts any certificate for \(self), so an impostor could read the password and the "
+            + "messages; use cacertfile instead"
+    }
+
     /// Host and port, without credentials.
     package var description: String { HostName(host).authority(port: port) }
 }

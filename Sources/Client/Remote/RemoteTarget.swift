@@ -46,7 +46,7 @@ package struct RemoteTarget: Sendable {
         /// The virtual host that the user has chosen; nil for all.
         package var vhost: String?
         package var tunnel: Tunnel?
-        /// Called with a warning for the user if a URL contains a password.
+        /// Called with a warning for the user if a URL contains a password or accepts any certificate.
         package var warn: (@Sendable (String) -> Void)?
 
         package init(_ context: Context?, environment: [String: String]) {
@@ -106,6 +106,7 @@ package struct RemoteTarget: Sendable {
                 plan.amqpURLs, beside: nodes, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
             )
         }
+        for warning in amqp.configured.compactMap(\.verificationWarning) { plan.warn?(warning) }
     }
 
     /// Creates an endpoint for each of the plan's URLs, and returns it with its parsed URL and its login.

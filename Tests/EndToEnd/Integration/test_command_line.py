@@ -265,3 +265,11 @@ def test_promtool_accepts_the_format_for_prometheus(warren, broker, tmp_path):
     for done in metrics(warren, broker):
         checked = subprocess.run([tmp_path / "prometheus/usr/bin/promtool", "check", "metrics"], input=done.stdout, capture_output=True, text=True)
         assert done.stdout and checked.returncode == 0, checked
+
+
+@pytest.mark.main
+@pytest.mark.parametrize("verify, warnings", [("verify_none", 1), ("verify_peer", 0)])
+def test_a_uri_that_accepts_any_certificate_gets_one_warning(warren, broker, verify, warnings):
+    uri = f"amqps://127.0.0.1:{free_port()}?verify={verify}"
+    for words in ["perf", "--uri"], ["drill", "run", "acks", "--uri"], ["messages", "save", broker.url(), "orders", "copy", "--amqp"]:
+        assert warren(*words, uri).stderr.count("accepts any certificate") == warnings, words
