@@ -39,7 +39,7 @@ extension Error {
     /// The operating system's message for a failed file operation, such as "Is a directory". On Linux, Foundation 6.3
     /// describes most causes only by a number, such as "NSCocoaErrorDomain error 256".
     package var systemReason: String {
-        switch (self as? CocoaError)?.underlying {
+        switch (self as? CocoaError)?.underlying ?? self {
         case let cause as POSIXError: String(cString: strerror(cause.code.rawValue))
         case let cause as NSError where cause.domain == NSPOSIXErrorDomain:
             String(cString: strerror(Int32(clamping: cause.code)))

@@ -45,8 +45,7 @@ struct TerminalSession {
             let name = "warren-\(table.name)-\(stamp).csv"
             let path = URL(filePath: name).path(percentEncoded: false)
             do {
-                try Data(table.text.utf8).write(to: URL(filePath: name), options: .withoutOverwriting)
-                try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+                try Data(table.text.utf8).writePrivateFile(path)
                 let rows = table.rows.count.counting("row")
                 mailbox.post(.done("\(rows) written to \(path)"))
             } catch {

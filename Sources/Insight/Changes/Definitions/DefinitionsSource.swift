@@ -162,17 +162,12 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// - Throws: `EndpointError.notBegun` if the file exists, or cannot be written.
     package func write(file path: String) throws(EndpointError) {
         func failure(_ reason: String) -> EndpointError { .notBegun("the export", reason: "\(path) \(reason)") }
-        let descriptor = open(Self.expanded(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else {
-            throw failure(errno == EEXIST ? "already exists; use another name" : "cannot be created: \(Self.lastError)")
-        }
         do {
-            let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-            try file.write(contentsOf: Data((try json() + "\n").utf8))
-            try file.synchronize()
+            try Data((try json() + "\n").utf8).writePrivateFile(Self.expanded(path))
+        } catch let error as POSIXError {
+            let exists = error.code == .EEXIST
+            throw failure(exists ? "already exists; use another name" : "cannot be created: \(error.systemReason)")
         } catch {
-            // A partial file must not be mistaken for a backup.
-            unlink(Self.expanded(path))
             throw failure("cannot be written: \(error.systemReason)")
         }
     }
