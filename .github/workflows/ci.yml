@@ -20,6 +20,18 @@ jobs:
       - uses: actions/checkout@v5
       - run: .ci/run
 
+  ubuntu:
+    name: The README's two commands on Ubuntu
+    runs-on: ubuntu-24.04
+    container:
+      image: swift:6.3.1-noble
+      options: --init
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - run: ./run </dev/null
+      - run: Tests/run
+
   release:
     if: github.ref_type == 'tag'
     needs: test
