@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+import debian_packages
 import rabbitmq_release
 from brokers import HERE, run
 
@@ -252,6 +253,7 @@ def run_tests(checkout, *mode, pytest_script="", download_status=0, skipped_test
     checkout.write_program(".build/quick/release/warrenPackageTests.xctest", f'echo "{report}" >"$4"')
     checkout.write_program("Tests/Tools/pytest", pytest_script)
     checkout.write_program("Tests/Tools/build", "")
+    checkout.write_program("Tests/Tools/headers.py", "")
     checkout.write_program("Tests/Tools/prepare", '[ "$1" != python ] || echo python')
     checkout.write_program("bin/python", f'case $3 in 3.10) ;; 4.3) exit {download_status} ;; *) "{sys.executable}" "$@" ;; esac')
     done = checkout.run("Tests/run", *mode)
@@ -288,17 +290,18 @@ def test_a_failed_download_fails_the_full_run_unless_debian_no_longer_has_the_re
 
 
 @pytest.mark.parametrize("version, offered, error, downloads", [
-    ("4.3", "4.3.6-1", rabbitmq_release.DownloadFailed, 3),
-    ("4.3", "4.4.0-1", rabbitmq_release.Superseded, 0),
-    ("3.10", "4.4.0-1", rabbitmq_release.DownloadFailed, 3)])
+    ("4.3", "4.3.6-1", debian_packages.DownloadFailed, 3),
+    ("4.3", "4.4.0-1", debian_packages.Superseded, 0),
+    ("3.10", "4.4.0-1", debian_packages.DownloadFailed, 3)])
 def test_a_download_is_tried_three_times_and_only_4_3_may_be_gone(checkout, monkeypatch, version, offered, error, downloads):
     calls = checkout.root / "calls"
     checkout.write_program("bin/apt-get", f'echo "$@" >>"{calls}"; [[ $* = *" update" ]]')
     checkout.write_program("bin/apt-cache", f'echo "rabbitmq-server |    {offered} | main Packages"')
     checkout.write_program("bin/dpkg", "")
     monkeypatch.setenv("PATH", str(checkout.root / "bin"))
-    for name, value in {"REPOSITORY": checkout.root, "KEYRING": os.devnull, "RETRY_PAUSES": [0, 0]}.items():
-        monkeypatch.setattr(rabbitmq_release, name, value)
+    monkeypatch.setattr(rabbitmq_release, "REPOSITORY", checkout.root)
+    monkeypatch.setattr(debian_packages, "KEYRING", os.devnull)
+    monkeypatch.setattr(debian_packages, "RETRY_PAUSES", [0, 0])
     with pytest.raises(error):
         rabbitmq_release.install(version)
     assert calls.read_text().count("--download-only") == downloads

@@ -14,43 +14,24 @@ Debian has neither 3.13 nor 4.2. They come from conda-forge, which needs `microm
 `install` exits with 1 if a download keeps failing, and with 3 if the unreleased Debian no longer has its release.
 """
 
-import fnmatch
 import glob
 import os
 import shlex
 import shutil
-import subprocess
 import sys
-import time
+
+from debian_packages import Missing, Superseded, run, unpack, with_retries
 
 REPOSITORY = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../.."))
 # The version, the Debian release that has it and the version of the package. The last is a pattern: Debian keeps only
 # the newest revision.
 RELEASES = {"3.10": ("bookworm", "3.10.8*"), "4.0": ("trixie", "4.0.5*"), "4.3": ("forky", "4.3.*")}
-# It may go on to the next RabbitMQ at any time.
-UNRELEASED_SUITE = "forky"
 SUPERSEDED_STATUS = 3
-# Seconds between the attempts of a download.
-RETRY_PAUSES = [5, 30]
 # The packages of conda-forge, pinned.
 CONDA_RELEASES = {"3.13": ["rabbitmq-server=3.13.7", "erlang=26.2.5"], "4.2": ["rabbitmq-server=4.2.5", "erlang=27.3.4"]}
 VERSIONS = [*RELEASES, *CONDA_RELEASES]
-MIRROR = "http://deb.debian.org/debian"
-KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # What Erlang's virtual machine starts as processes of their own.
 PROGRAMS = ["beam.smp", "epmd", "erl_child_setup", "erlexec", "inet_gethost"]
-
-
-class Missing(Exception):
-    """A release is not here or cannot be installed; the text says why."""
-
-
-class DownloadFailed(Missing):
-    """Another attempt may succeed."""
-
-
-class Superseded(Missing):
-    """The mirror has answered, and no longer offers the release."""
 
 
 class Release:
@@ -107,62 +88,17 @@ def own_folder(version):
 
 def install(version):
     print(f"Downloading RabbitMQ {version} into {own_folder(version)}", file=sys.stderr)
-    for pause in RETRY_PAUSES:
-        try:
-            return download(version)
-        except DownloadFailed as reason:
-            print(f"{reason}\nTrying again in {pause} s.", file=sys.stderr)
-            time.sleep(pause)
-    download(version)
+    with_retries(lambda: download(version))
 
 
 def download(version):
     """Unpacks a release and all that it needs from Debian's mirror, or from conda-forge."""
     if version in CONDA_RELEASES:
         if not shutil.which("micromamba"):
-            raise Missing(f"RabbitMQ {version} cannot be installed: there is no micromamba")
-        return run(["micromamba", "create", "-y", "-p", own_folder(version), "-c", "conda-forge", *CONDA_RELEASES[version]], version)
+            raise Missing("there is no micromamba")
+        return run(["micromamba", "create", "-y", "-p", own_folder(version), "-c", "conda-forge", *CONDA_RELEASES[version]])
     suite, package = RELEASES[version]
-    for needed in ("apt-get", "dpkg"):
-        if not shutil.which(needed):
-            raise Missing(f"RabbitMQ {version} cannot be installed: there is no {needed}")
-    if not os.path.exists(KEYRING):
-        raise Missing(f"RabbitMQ {version} cannot be installed: the package debian-archive-keyring is missing")
-    final = own_folder(version)
-    work = final + ".part"
-    shutil.rmtree(work, ignore_errors=True)
-    # An apt of its own, which knows of no installed package and of one source.
-    for folder in ("lists/partial", "archives/partial", "root"):
-        os.makedirs(os.path.join(work, folder))
-    with open(os.path.join(work, "sources.list"), "w") as file:
-        file.write(f"deb [signed-by={KEYRING}] {MIRROR} {suite} main\n")
-    open(os.path.join(work, "status"), "w").close()
-    settings = {
-        "Dir::State": work, "Dir::State::status": f"{work}/status", "Dir::Cache": work,
-        "Dir::Etc::SourceList": f"{work}/sources.list", "Dir::Etc::SourceParts": "/dev/null",
-        "Dir::Etc::Preferences": "/dev/null", "Dir::Etc::PreferencesParts": "/dev/null",
-        "Acquire::Languages": "none", "Acquire::Retries": "3", "APT::Update::Error-Mode": "any",
-        "APT::Install-Recommends": "false", "APT::Sandbox::User": "root", "Debug::NoLocking": "true"}
-    options = [f"-o{name}={value}" for name, value in settings.items()]
-    apt = ["apt-get", "-q", "-y", *options]
-    run([*apt, "update"], version)
-    offered = run(["apt-cache", *options, "madison", "rabbitmq-server"], version)
-    if suite == UNRELEASED_SUITE and not fnmatch.filter(offered.split(), package):
-        shutil.rmtree(work)
-        raise Superseded(f"Debian {suite} no longer has RabbitMQ {version}")
-    run([*apt, "install", "--download-only", f"rabbitmq-server={package}"], version)
-    for archive in sorted(glob.glob(f"{work}/archives/*.deb")):
-        run(["dpkg", "-x", archive, f"{work}/root"], version)
-    os.rename(f"{work}/root", final)
-    shutil.rmtree(work)
-
-
-def run(command, version):
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if done.returncode:
-        reasons = [line for line in done.stdout.splitlines() if line.startswith(("E:", "dpkg"))] or [done.stdout[-300:]]
-        raise DownloadFailed(f"RabbitMQ {version} cannot be installed: {reasons[0]}")
-    return done.stdout
+    unpack(suite, [f"rabbitmq-server={package}"], own_folder(version))
 
 
 def main():
@@ -185,7 +121,7 @@ def main():
                 release = Release(version)
             print(version, release.folder, flush=True)
         except Missing as reason:
-            print(reason, file=sys.stderr, flush=True)
+            print(f"RabbitMQ {version} cannot be installed: {reason}", file=sys.stderr, flush=True)
             sys.exit(SUPERSEDED_STATUS if isinstance(reason, Superseded) else 1)
 
 
