@@ -151,6 +151,19 @@ def new_rabbitmq():
 
 
 @pytest.fixture
+def rabbitmq_with_tokens(new_rabbitmq, release, tmp_path):
+    """A RabbitMQ with shovels that also accepts OAuth 2 tokens, and the command that prints one if it is given a lifetime in seconds."""
+    key = tmp_path / "key"
+    output("openssl", "genrsa", "-out", key, "2048")
+    output("openssl", "rsa", "-in", key, "-pubout", "-out", f"{key}.pem")
+    settings = ["auth_backends.1 = rabbit_auth_backend_oauth2", "auth_backends.2 = internal",
+                "auth_oauth2.resource_server_id = rabbitmq", f"auth_oauth2.signing_keys.test = {key}.pem"]
+    plugins = "rabbitmq_auth_backend_oauth2,rabbitmq_shovel_management"
+    broker = new_rabbitmq(release, "--plugins", plugins, *(f"--config={line}" for line in settings)).start()
+    return broker, [sys.executable, str(HERE.parents[1] / "Support/TestSupport/scripts/access_token.py"), str(key), "ops"]
+
+
+@pytest.fixture
 def new_place(binary, tmp_path):
     """Makes a vhost on a broker, with a context for it."""
     with contextlib.ExitStack() as stack:

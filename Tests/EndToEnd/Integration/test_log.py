@@ -1,12 +1,12 @@
 """--log-file and --log-level: what a maintainer needs is in the log, and no secret is."""
 import base64
+import json
 import re
 import stat
-import sys
 
 import pytest
 
-from brokers import HERE, eventually, free_port, output, run
+from brokers import eventually, free_port, output, run
 from terminal import Console
 
 
@@ -58,3 +58,43 @@ def test_serve_logs_its_events_to_the_file_instead_of_standard_error(new_warren,
     assert broker.http("GET", "overview", login="mallory:guessed")[0] == 401
     eventually(lambda: "mallory" in (tmp_path / "log").read_text(), "the refused login")
     assert "mallory" not in broker.log() and "guessed" not in (tmp_path / "log").read_text()
+
+
+@pytest.mark.parametrize("release", ["4.3"], indirect=True)
+def test_the_debug_log_of_a_console_has_no_password_token_shovel_uri_or_message_body(binary, rabbitmq_with_tokens, new_place, tmp_path):
+    broker, token_command = rabbitmq_with_tokens
+    place, log = new_place(broker), tmp_path / "debug.log"
+    logging = ["--log-file", log, "--log-level", "debug"]
+    password, shovel_password, body = "Passw0rdOfAda", "Passw0rdOfShovel", "BodyOfAnOrder"
+    token = output(*token_command, 3600).strip()
+    place.configure(token_command=["echo", token])
+    broker.api("PUT", "users/ada", {"password": password, "tags": "administrator"})
+    place.api("PUT", "permissions", "/ada", dict.fromkeys(["configure", "write", "read"], ".*"))
+    shovel = {"src-uri": f"amqp://mover:{shovel_password}@127.0.0.1:{free_port()}", "src-queue": "far", "dest-uri": "amqp://", "dest-queue": "near"}
+    place.api("PUT", "parameters/shovel", "/bridge", {"value": shovel})
+    place.declare("orders", "classic")
+    place.channel.basic_publish("", "orders", body)
+    eventually(lambda: place.api("GET", "queues", "/orders").get("messages"), "the statistics")
+
+    with_password = [broker.url().replace("//", f"//ada:{password}@"), "--vhost", place.vhost]
+    amqp = ["--amqp", place.uri.replace("guest:guest", f"ada:{password}")]
+    for login in [*with_password, *amqp], ["--context", place.vhost]:
+        with Console(tmp_path, binary, *login, *logging, login={}) as console:
+            console.expect("orders")
+            console.press(":shovels\r")
+            console.expect("bridge")
+            console.press("2", ":queues orders\r", "m", "", "\r")
+            console.expect(body)
+        eventually(lambda: place.api("GET", "queues", "/orders")["messages_ready"], "the message's return")
+
+    # RabbitMQ quotes a URI that it refuses.
+    refused = {"vhost": place.vhost, "component": "shovel", "name": "typo", "value": {**shovel, "src-uri": "x" + shovel["src-uri"]}}
+    (tmp_path / "typo.json").write_text(json.dumps({"parameters": [refused]}))
+    assert run(binary, "definitions", "import", *with_password, tmp_path / "typo.json", "--yes", *logging, env={"XDG_STATE_HOME": tmp_path}).returncode == 1
+
+    text = log.read_text()
+    for evidence in "user 'ada'", "user 'ops'", "/api/shovels", ": connected", ": 400, ":
+        assert evidence in text
+    for secret in password, base64.b64encode(f"ada:{password}".encode()).decode(), *token.split("."), shovel_password, body:
+        assert secret not in text
+    assert not re.search(r"://[^/\s]*@", text) and mode(log) == 0o600

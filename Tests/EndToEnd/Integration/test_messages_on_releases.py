@@ -1,11 +1,10 @@
 """Actions on messages where a release of RabbitMQ, a rolling upgrade, a token or another protocol changes their effect."""
 import queue
-import sys
 
 import pika
 import pytest
 
-from brokers import HERE, eventually, free_port, output
+from brokers import eventually, free_port
 
 pytestmark = pytest.mark.long
 
@@ -89,15 +88,11 @@ def test_messages_that_fitted_under_a_limit_of_bytes_fit_again(new_place, rabbit
 
 
 @on("4.3")
-def test_held_messages_outlast_the_token_of_their_connection(new_rabbitmq, new_place, release, tmp_path):
+def test_held_messages_outlast_the_token_of_their_connection(rabbitmq_with_tokens, new_place):
     """The broker closes a connection whose token has expired, and counts that as a failed delivery."""
-    key, seconds = tmp_path / "key", 15
-    output("openssl", "genrsa", "-out", key, "2048")
-    output("openssl", "rsa", "-in", key, "-pubout", "-out", f"{key}.pem")
-    settings = ["auth_backends.1 = rabbit_auth_backend_oauth2", "auth_backends.2 = internal",
-                "auth_oauth2.resource_server_id = rabbitmq", f"auth_oauth2.signing_keys.test = {key}.pem"]
-    place = new_place(new_rabbitmq(release, "--plugins", "rabbitmq_auth_backend_oauth2", *(f"--config={line}" for line in settings)).start())
-    place.configure(token_command=[sys.executable, str(HERE.parents[1] / "Support/TestSupport/scripts/access_token.py"), str(key), "ops", str(seconds)])
+    broker, token_command = rabbitmq_with_tokens
+    place, seconds = new_place(broker), 15
+    place.configure(token_command=[*token_command, str(seconds)])
     place.declare("jobs", "quorum")
     fill(place, "jobs", 3)
     with place.console("jobs") as console:
