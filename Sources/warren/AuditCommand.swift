@@ -63,9 +63,9 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
     func validate() throws {
         if listRules, format != .text { throw ValidationError("--list-rules prints only text") }
         if let upgradeTo {
-            guard let release = Release(upgradeTo), Release.targets.contains(release) else {
+            guard let release = Version(upgradeTo)?.series, Version.upgradeTargets.contains(release) else {
                 throw ValidationError(
-                    "--upgrade-to: use one of \(Release.targets.map(\.description).joined(separator: ", "))")
+                    "--upgrade-to: use one of \(Version.upgradeTargets.map(\.description).joined(separator: ", "))")
             }
             if ![.text, .json].contains(format) { throw ValidationError("--upgrade-to prints only text or json") }
             if vhost != nil || ignore != nil {
@@ -86,7 +86,7 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
 
     func run() async throws {
         if listRules { return printRules() }
-        if let goal = upgradeTo.flatMap(Release.init) { return try await printChecklist(for: goal) }
+        if let goal = upgradeTo.flatMap({ Version($0)?.series }) { return try await printChecklist(for: goal) }
         let ignores = try ignoreList()
         let report = AuditReport(try await readSnapshot(), ignoring: ignores)
         try printReport(report)
@@ -113,7 +113,7 @@ struct AuditCommand: AsyncParsableCommand, LoggingCommand {
     }
 
     /// Prints what must be done before an upgrade to the release `goal`, for the definitions file or the live broker.
-    private func printChecklist(for goal: Release) async throws {
+    private func printChecklist(for goal: Version) async throws {
         func makeChecklist(_ snapshot: UpgradeSnapshot) throws -> UpgradeChecklist {
             do { return try UpgradeChecklist(snapshot, goal: goal) } catch {
                 throw Failure("--upgrade-to: \(error.reason)", .usage)

@@ -17,20 +17,17 @@ extension EndpointCapabilities {
             countableQueues = overview.objectTotals.queues
             return
         }
-        let version = overview.productVersion ?? overview.rabbitmqVersion ?? ""
-        switch overview.productName {
-        case "RabbitMQ", nil:
-            self.init(
-                product: .rabbitMQ, version: version, sortsAndFilters: true, listsAllNodes: true, hasPolicies: true)
-            // The query parameters `disable_stats` and `enable_queue_totals` were tested on 3.10.8, and are not used
-            // with versions before 3.10.
-            listsWithoutStatistics = isAtLeast(3, 10)
-            // With statistics disabled, RabbitMQ keeps no history, and a queue list with `columns=` has no counts.
-            guard overview.statisticsDisabled != true else { return }
-            countableQueues = overview.objectTotals.queues
-            keepsHistory = true
-        case let name?:
-            self.init(product: .other(name), version: version)
+        if let name = overview.productName, name != "RabbitMQ", overview.rabbitmqVersion == nil {
+            self.init(product: .other(name), version: overview.productVersion ?? "")
+            return
         }
+        // `product.name` and `product.version` are settings, which commercial editions and hosts change.
+        let version = overview.rabbitmqVersion ?? overview.productVersion ?? ""
+        self.init(product: .rabbitMQ, version: version, sortsAndFilters: true, listsAllNodes: true, hasPolicies: true)
+        listsWithoutStatistics = has(.queuesWithoutStatistics)
+        // With statistics disabled, RabbitMQ keeps no history, and a queue list with `columns=` has no counts.
+        guard overview.statisticsDisabled != true else { return }
+        countableQueues = overview.objectTotals.queues
+        keepsHistory = true
     }
 }

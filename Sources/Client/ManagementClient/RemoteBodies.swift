@@ -99,10 +99,11 @@ struct GetBody: Encodable {
 extension AckMode {
     /// The broker's name for this mode. LavinMQ (1.0 to 2.9) does not know "ack_requeue_true" and rejects such messages
     /// without requeueing them, so reading them would delete them. Its name for "ack_requeue_false" is "get".
-    func word(for product: EndpointCapabilities.Product) -> String {
-        switch (product, self) {
-        case (.lavinMQ, .requeue): AckMode.rejectRequeue.rawValue
-        case (.lavinMQ, .remove): "get"
+    func word(for broker: BrokerTraits) -> String {
+        guard broker.has(.ackRequeueDeletes) else { return rawValue }
+        return switch self {
+        case .requeue: AckMode.rejectRequeue.rawValue
+        case .remove: "get"
         default: rawValue
         }
     }

@@ -103,13 +103,13 @@ extension RemoteEndpoint {
         vhost: String, queue: String, count: Int, mode: AckMode, truncate: Int?
     ) async throws(EndpointError) -> [FetchedMessage] {
         let id = ObjectID(vhost: vhost, name: queue)
-        let product = try await capabilities().product
+        let broker = try await capabilities().traits
         let reply = try await perform(
             HTTPTransport.Request(
                 method: .POST, path: Self.path("queues", id) + "/get", resource: Self.title("queue", id),
                 doing: "reading",
                 body: try HTTPTransport.encode(
-                    GetBody(count: max(1, count), ackMode: mode.word(for: product), truncate: truncate))))
+                    GetBody(count: max(1, count), ackMode: mode.word(for: broker), truncate: truncate))))
         let messages: [GetReply] = try HTTPTransport.decode(reply, what: "the messages of \(Self.title("queue", id))")
         return messages.map(\.message)
     }

@@ -36,10 +36,10 @@ extension RemoteEndpoint: QueueCounting {
                 census.missing.append(.init(node: node, reason: "it is down"))
             }
             if census.missing.isEmpty { return census }
-            guard capabilities.product == .rabbitMQ else { return nil }
+            guard capabilities.has(.countsQueuesOverAPI) else { return nil }
             return try await addingQueuesOfMissingNodes(to: census, vhost: vhost)
         case .failure(let failure):
-            guard capabilities.product == .rabbitMQ else { return nil }
+            guard capabilities.has(.countsQueuesOverAPI) else { return nil }
             return try await censusFromManagementAPI(vhost: vhost, because: failure.reason)
         }
     }
@@ -132,17 +132,17 @@ extension RemoteEndpoint: QueueCounting {
         guard !permittedVhosts.isEmpty else {
             return .failure(.init(reason: "the user has no permission in this vhost"))
         }
-        return await scrape(permittedVhosts, only: vhost, overview, on: capabilities.product)
+        return await scrape(permittedVhosts, only: vhost, overview, on: capabilities.traits)
     }
 
     /// Reads the counts of the queues in `permittedVhosts` from the Prometheus metrics of all nodes.
     private func scrape(
         _ permittedVhosts: Set<ExactName>, only vhost: String?, _ overview: Overview,
-        on product: EndpointCapabilities.Product
+        on broker: BrokerTraits
     ) async -> Result<QueueCounts, MetricsScraper.Failure> {
         do throws(MetricsScraper.Failure) {
             let hasConfiguredAddresses = !scraper.addresses.named.isEmpty
-            let usesManagementPort = product == .lavinMQ && !hasConfiguredAddresses
+            let usesManagementPort = broker.has(.metricsOnManagementPort) && !hasConfiguredAddresses
             guard usesManagementPort else {
                 return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
             }

@@ -48,7 +48,7 @@ extension RemoteEndpoint: Configuring {
                 "/api/permissions", "the list of permissions", tag: "administrator")
             return all.map(Setting.permission)
         case .topicPermission:
-            guard try await capabilities().hasTopicPermissions else { return [] }
+            guard try await capabilities().has(.topicPermissions) else { return [] }
             let all: [TopicPermissionInfo] = try await get(
                 "/api/topic-permissions", "the list of topic permissions", tag: "administrator")
             return all.map(Setting.topicPermission)

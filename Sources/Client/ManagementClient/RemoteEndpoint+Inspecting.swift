@@ -106,7 +106,7 @@ extension RemoteEndpoint {
     /// exchanges only where the user has a permission. So a vhost is closed if its default exchange is not listed.
     private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<ExactName> {
         let capabilities = try await capabilities()
-        guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {
+        guard capabilities.has(.listsClosedVhosts), capabilities.user?.has(.monitoring) == true else {
             return []
         }
         // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.

@@ -35,7 +35,7 @@ extension RemoteEndpoint: NodeAsking {
         let broker = cachedCapabilities.withLock { $0 } ?? links.identity.withLock { $0 }
         return try await ask(
             Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue),
-            over: broker?.isAtLeast(4, 3) == true ? links.status : links.slowStatus)
+            over: broker?.has(.promptMemberStatus) == true ? links.status : links.slowStatus)
     }
 
     /// The broker's version and the logged-in user, from `/api/version` and `/api/whoami`. The result is cached.

@@ -34,7 +34,7 @@ extension RemoteEndpoint {
 
     /// The counts of all queues. A Warren broker sends them in one reply, with only the columns that are needed.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] {
-        guard try await capabilities().product == .warren else { return try await queueCountsByPage() }
+        guard try await capabilities().has(.cheapColumns) else { return try await queueCountsByPage() }
         let counters = ["deliver_get", "ack", "deliver_no_ack", "get_no_ack"].map { ",message_stats.\($0)" }
         let columns = "vhost,name,type,messages,messages_ready,messages_unacknowledged,consumers" + counters.joined()
         return try await getList(
@@ -52,8 +52,8 @@ extension RemoteEndpoint {
         var request = request
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
         // By default, RabbitMQ's name filter ignores the case of ASCII letters only.
-        if capabilities.product == .rabbitMQ { request = request.withUnicodeFilter }
-        if capabilities.product == .warren, request.usesRegex {
+        if capabilities.has(.asciiOnlyFilter) { request = request.withUnicodeFilter }
+        if capabilities.has(.filtersBytes), request.usesRegex {
             // Warren's API matches regular expressions against bytes, not characters, so fetch the whole list and
             // filter it here.
             return try request.page(of: try await get(request.unpagedPath, Self.listTitle(request), tag: "management"))

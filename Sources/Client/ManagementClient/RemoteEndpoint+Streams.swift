@@ -26,7 +26,7 @@ extension RemoteEndpoint: StreamInspecting {
     private func queuesIncludingStreams(_ scope: String, _ resource: String) async throws(EndpointError) -> [StreamInfo]
     {
         // LavinMQ's queues have no type to sort by.
-        guard try await capabilities().product == .rabbitMQ else {
+        guard try await capabilities().has(.sortsQueuesByType) else {
             return try await get("/api/queues\(scope)", resource, tag: "management")
         }
         // The API cannot filter by type. Sorting by type in reverse puts the streams first, because "stream" is the

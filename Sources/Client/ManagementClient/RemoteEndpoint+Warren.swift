@@ -52,7 +52,7 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
     /// Finds out whether a Warren broker has policies, fault injection and a timeline, by requesting the path of each.
     /// The capabilities of any other product are returned unchanged.
     func probe(_ capabilities: EndpointCapabilities) async throws(EndpointError) -> EndpointCapabilities {
-        guard capabilities.product == .warren else { return capabilities }
+        guard capabilities.has(.warrenAPI) else { return capabilities }
         var capabilities = capabilities
         // Earlier versions of Warren do not know the path. After any other error, policies may exist.
         let policiesError = try await refusal(of: "/api/policies")

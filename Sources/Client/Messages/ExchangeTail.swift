@@ -158,7 +158,7 @@ final class ExchangeTail: MessageSource {
     private func inspectQueue(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
         let queueInfo = try await endpoint.queue(vhost: order.exchange.vhost, name: queue)
         if queueInfo.effectivePolicyDefinition?["overflow"] == "reject-publish",
-            try await endpoint.capabilities().product == .lavinMQ
+            try await endpoint.capabilities().has(.policyOverridesOverflow)
         {
             throw .notBegun(
                 "the tail",

@@ -100,7 +100,7 @@ struct QueueMeter: Sendable {
     /// Waits until RabbitMQ has collected its statistics again. Returns at once for any other broker.
     private func waitForStatistics() async throws(EndpointError) {
         let broker = try await endpoint.capabilities()
-        if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
+        if broker.has(.delayedStatistics) { try await sleep(broker.statisticsInterval + Self.interval) }
     }
 
     private func sleep(_ time: Duration) async throws(EndpointError) {

@@ -56,7 +56,7 @@ package struct ObjectRights: Hashable, Sendable {
             // No user may declare a name that starts with "amq.", and only LavinMQ can purge a stream.
             let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
             let mayDeclare: Answer = name.hasPrefix("amq.") ? .never : configure(name)
-            let mayPurge: Answer = isStream && broker.product != .lavinMQ ? .never : mayRead
+            let mayPurge: Answer = isStream && !broker.has(.purgesStreams) ? .never : mayRead
             let answers: [Operation: Answer] = [
                 .declare: mayDeclare, .consume: mayRead, .purge: mayPurge, .bindTo: write(name),
             ]

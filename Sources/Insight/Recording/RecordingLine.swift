@@ -307,9 +307,8 @@ extension RecordingLine.Source {
 
     /// Restores the endpoint, its status and its capabilities in the state of a replay.
     fileprivate func apply(to state: inout MonitorState) {
-        let knownProducts: [EndpointCapabilities.Product] = [.rabbitMQ, .lavinMQ, .warren]
         state.capabilities = EndpointCapabilities(
-            product: knownProducts.first { $0.name == product } ?? .other(product), version: version,
+            product: .init(name: product), version: version,
             listsAllNodes: listsAllNodes, injectsFaults: injectsFaults, recordsTimeline: recordsTimeline)
         switch status {
         case "live": state.status = .live

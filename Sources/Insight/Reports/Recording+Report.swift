@@ -279,7 +279,7 @@ private struct Report {
     /// The name of a RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node discards its
     /// own data and takes the other side's.
     private var nodeRestartedAfterPartition: String? {
-        guard let broker = lastState.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
+        guard let broker = lastState.capabilities, broker.has(.mnesia) else { return nil }
         return log.nodes.first { node in
             let states = log.periods(ofNode: node.name).map(\.state)
             let wentDownAfterCutOff = zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }

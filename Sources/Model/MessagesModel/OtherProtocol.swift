@@ -70,7 +70,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
         feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
         known: VhostTopology? = nil
     ) async throws(EndpointError) -> Set<OtherProtocol> {
-        guard try await endpoint.capabilities().product == .rabbitMQ else { return [] }
+        guard try await endpoint.capabilities().has(.convertsOtherProtocols) else { return [] }
         let connections = try await connectionsOfOtherProtocols(in: vhost, at: endpoint)
         func isMQTTQueue(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
         guard !connections.isEmpty else {
@@ -117,7 +117,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
         at endpoint: any Inspecting
     ) async throws(EndpointError) -> Bool {
         let answerIfUnknown = !connections.isEmpty
-        guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions
+        guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().has(.sessions)
         else { return answerIfUnknown }
         guard connections.count <= maxAskedConnections else { return answerIfUnknown }
         func leadsHere(_ link: SessionInfo.Link) -> Bool { mayLead(link, to: upstream) }

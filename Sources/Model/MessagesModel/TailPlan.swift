@@ -57,7 +57,9 @@ package struct TailPlan: Hashable, Sendable {
             exchange.arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
             let policySettings = index.definition(exchange.policy, in: exchange.vhost)
             // Only on LavinMQ could the new binding also affect the exchanges that route to this one.
-            let incoming = broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : []
+            let incoming =
+                broker.has(.bindingsAffectUpstreamExchanges)
+                ? try await endpoint.bindings(.toExchange(exchange.id)) : []
             try checkSources(policySettings, incoming: incoming)
         }
         return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))

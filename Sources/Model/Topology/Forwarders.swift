@@ -33,7 +33,7 @@ package struct Forwarders: Sendable {
     /// Reads the shovels, the federation links and their parameters concurrently.
     /// - Throws: Only if the broker does not answer. If a plugin or a tag is missing, that part is left out.
     package static func read(at endpoint: any Inspecting) async throws(EndpointError) -> Forwarders {
-        guard try await endpoint.capabilities().forwardsMessages, let plugins = endpoint as? any Forwarding else {
+        guard try await endpoint.capabilities().has(.forwarders), let plugins = endpoint as? any Forwarding else {
             return Forwarders(links: [])
         }
         let configuring = endpoint as? any Configuring

@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
-/// Answers what a queue will do with a message that is held, returned or added. Every action on messages asks this
-/// type.
+/// Applies ``QueueRules`` to one message that is held, returned or added, and follows its dead letters. Every action on
+/// messages asks this type.
 ///
 /// It covers only the queue settings and broker releases whose behaviour is known. That behaviour was measured on
 /// RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on Warren, and read in the source of LavinMQ 2.9. Any other setting or
@@ -55,11 +55,8 @@ package struct QueueBehaviour: Sendable {
     /// because a timeout would count as a failed delivery.
     package static let maxHoldTime: Duration = .seconds(25 * 60)
 
-    /// The limit that RabbitMQ 4 gives a quorum queue that sets none.
-    package static let defaultDeliveryLimit = 20
-    /// A delivery limit so high that it means "no limit" on every release. The usual -1 is unsafe while any node runs
-    /// RabbitMQ 3.13, which then deletes a message at its first return.
-    package static let unreachableDeliveryLimit = 1_000_000_000
+    /// An exchange and a routing key of 255 bytes each, and 64 bytes for other fields.
+    private static let maxEnvelopeBytes = 2 * 255 + 64
     /// The maximum length of a chain of dead-letter queues that is followed to see whether a message survives.
     private static let maxHops = 8
     /// The maximum number of a dead letter's target queues that are checked for one that keeps it.
@@ -95,13 +92,12 @@ package struct QueueBehaviour: Sendable {
         _ queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo] = [], in topology: VhostTopology? = nil
     ) {
         self.queue = queue
-        rules = QueueRules(queue)
+        rules = QueueRules(queue, on: broker.traits)
         self.topology = topology
         self.broker = QueueReleases(of: queue, on: broker, nodes: nodes)
     }
 
-    /// Whether the queue really is a quorum queue. LavinMQ accepts the type "quorum", but creates a classic queue.
-    private var isQuorum: Bool { queue.type == .quorum && broker.product != .lavinMQ }
+    private var isQuorum: Bool { rules.type == .quorum }
 
     /// Whether the broker may delete the queue when its last consumer leaves. Such a queue must be read with
     /// `basic.get`.
@@ -114,32 +110,22 @@ package struct QueueBehaviour: Sendable {
 
     /// How often a message may be returned, and which returns count; nil if there is no limit.
     package var deliveryLimit: (limit: Int, counting: Hazard.Counting)? {
-        // Only quorum queues have a delivery limit, except on LavinMQ, where any queue can have one.
-        guard isQuorum || broker.product == .lavinMQ else { return nil }
-        let declaredLimit = rules["delivery-limit"]?.integerValue
-        // A negative limit means "no limit" on RabbitMQ 4, but RabbitMQ 3 treats it as 0.
-        if let declaredLimit, declaredLimit < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
-        // RabbitMQ 4 has a default limit. Assume it only if the statistics do not report the effective limit.
-        let reportedLimit = queue.deliveryLimit
-        let assumesDefault = reportedLimit == nil && broker.mayRun(atLeast: 4, 0)
-        let defaultLimit: Int? = assumesDefault ? Self.defaultDeliveryLimit : nil
-        let limits = [declaredLimit ?? defaultLimit, reportedLimit].compactMap { $0 }.filter { $0 >= 0 }
-        guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
-        return (limit, deliveryCounting)
+        rules.deliveryLimit(withMembers: broker.known).map { ($0, deliveryCounting) }
     }
 
     /// Which returns count towards the delivery limit on the releases that the queue's members run.
     private var deliveryCounting: Hazard.Counting {
-        guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return .everyReturn }
+        if rules.hasNegativeDeliveryLimit, broker.anyHas(.negativeLimitIsZero) { return .negativeLimit }
+        guard broker.anyHas(.uncountedRequeues) else { return .everyReturn }
         // Until all members run 4.3, even a 4.3 leader counts `basic.nack` as a failed delivery.
-        guard let member = broker.member(before: 4, 3) else { return .lostConnections }
-        return .olderMember(node: member.node, release: member.version)
+        guard let member = broker.member(without: .uncountedRequeues) else { return .lostConnections }
+        return .olderMember(node: member.name, release: member.version)
     }
 
     /// The longest time for which a message that is put back stays unavailable, in milliseconds; nil if it is ready at
     /// once (RabbitMQ 4.3, "Quorum Queues": delayed retry).
     package var retryDelay: Int? {
-        guard isQuorum, broker.mayRun(atLeast: 4, 3) else { return nil }
+        guard isQuorum, broker.anyHas(.delayedRetry) else { return nil }
         // For `delayed-retry-type`, the policy overrides the queue's argument.
         let type = queue.effectivePolicyDefinition?["delayed-retry-type"] ?? rules["delayed-retry-type"]
         guard type == "all" || type == "returned", let minDelay = rules["delayed-retry-min"]?.integerValue else {
@@ -192,7 +178,7 @@ package struct QueueBehaviour: Sendable {
     }
 
     /// Whether a delivery limit is so low that a few failed deliveries may reach it.
-    private static func isLow(deliveryLimit: Int) -> Bool { deliveryLimit < defaultDeliveryLimit }
+    private static func isLow(deliveryLimit: Int) -> Bool { deliveryLimit < QueueRules.defaultDeliveryLimit }
 
     /// The hazard that a message expires while it is held; nil if it will be back in the queue before it can expire.
     private func expiryHazard(for message: Message, heldSince since: Int) -> Hazard? {
@@ -230,14 +216,8 @@ package struct QueueBehaviour: Sendable {
         var capacity = Capacity(maxLength: rules.maxLength, maxBytes: rules.maxBytes, dropsHead: rules.dropsHead)
         capacity.dropsAtOnce = rules.messageTTL == 0 && !hasDeadLetterExchange
         guard rules.limitsLength || capacity.dropsAtOnce else { return nil }
-        capacity.overheadBytes =
-            switch broker.product {
-            case .warren: nil
-            // Quorum queues on RabbitMQ 4.3 count the properties too (findings/quorum-queue-counts-headers.sh).
-            case .rabbitMQ: isQuorum && broker.mayRun(atLeast: 4, 3) ? 0 : nil
-            // LavinMQ counts the exchange and the key too, each of up to 255 bytes. Allow 64 more for other fields.
-            case .lavinMQ, .other: 2 * 255 + 64
-            }
+        if isQuorum, broker.anyHas(.byteLimitCountsProperties) { capacity.overheadBytes = 0 }
+        if broker.anyHas(.byteLimitCountsEnvelope) { capacity.overheadBytes = Self.maxEnvelopeBytes }
         return capacity
     }
 
@@ -247,7 +227,7 @@ package struct QueueBehaviour: Sendable {
         var message = message
         // RabbitMQ 4 ignores the `x-death` header that a publisher sends, so the queues that dead-lettered the message
         // earlier no longer count as a cycle.
-        if broker.product == .rabbitMQ, !broker.mayRun(before: 4, 0) { message.deadLetteredBy = [] }
+        if broker.known.allSatisfy({ $0.has(.ignoresPublishedDeaths) }) { message.deadLetteredBy = [] }
         return losses(entering: message, hops: 0)
     }
 

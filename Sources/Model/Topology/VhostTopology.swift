@@ -97,7 +97,7 @@ package final class VhostTopology: Sendable {
         return (exchange, routes.map(\.route))
     }
 
-    package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0) } }
+    package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0, on: broker.traits) } }
 
     /// The names of the queues whose dead letters certainly go to the queue `name`, in sorted order.
     package func deadLetterSources(of name: String) -> [String] {
@@ -221,7 +221,7 @@ package final class VhostTopology: Sendable {
     /// The objects that a queue passes its dead letters to. That is its dead-letter exchange, unless it is the default
     /// exchange, which sends a dead letter straight to the queue that its routing key names.
     private func deadLetterDestinations(of queue: QueueInfo) -> [Object] {
-        let rules = QueueRules(queue)
+        let rules = QueueRules(queue, on: broker.traits)
         guard let exchange = rules.deadLetterExchange else { return [] }
         guard exchange.isEmpty else { return [Object(name: exchange)] }
         if let key = rules.deadLetterKey { return [Object(name: key, isQueue: true)] }
@@ -247,7 +247,7 @@ extension QueueBehaviour {
         } else {
             queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
         }
-        let rules = QueueRules(queue)
+        let rules = QueueRules(queue, on: broker.traits)
         // The hazards of overflow and deletion depend on the number of consumers, which only statistics include.
         let needsConsumerCount = rules.dropsHead || rules.expires != nil || queue.autoDelete == true
         if queue.consumers == nil, needsConsumerCount {
@@ -280,7 +280,7 @@ extension QueueBehaviour {
         -> [NodeInfo]
     {
         let broker = try await endpoint.capabilities()
-        guard broker.product == .rabbitMQ, let members = queue.members, queue.type == .quorum else { return [] }
+        guard broker.has(.independentNodes), let members = queue.members, queue.type == .quorum else { return [] }
         do throws(EndpointError) {
             let nodes = try await endpoint.nodes()
             if nodes.count == 1 { return [] }

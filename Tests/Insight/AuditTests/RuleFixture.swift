@@ -14,7 +14,7 @@ struct RuleFixture: Sendable {
     var needsMirrors: Bool { rule.drill == .mirrored }
 
     private static let always: @Sendable (EndpointCapabilities) -> Bool = { _ in true }
-    private static let growing: @Sendable (EndpointCapabilities) -> Bool = { $0.changesReplicas }
+    private static let growing: @Sendable (EndpointCapabilities) -> Bool = { $0.has(.memberChanges) }
 
     static let all = publishing + queues + deadLetters + nodes
 

@@ -28,7 +28,7 @@ final class TestVhost: Sendable {
     /// A quorum queue in which no rule finds anything, unless the arguments add a weakness.
     func quorum(_ name: String, _ arguments: [String: JSONValue] = [:], on node: Int = 0) async throws {
         let unlimited: [String: JSONValue] =
-            broker.product == .rabbitMQ && broker.isAtLeast(4, 0) ? ["x-delivery-limit": -1] : [:]
+            broker.has(.defaultDeliveryLimit) ? ["x-delivery-limit": -1] : [:]
         try await declare(name, QueueSettings(type: "quorum", arguments: unlimited.merging(arguments) { $1 }), on: node)
     }
 

@@ -59,7 +59,7 @@ struct TwinTests {
     {
         let broker = try await endpoint.capabilities()
         var planted: [(twin: RuleFixture, weak: TestVhost, sound: TestVhost)] = []
-        for twin in RuleFixture.all where broker.mirrorsQueues || !twin.needsMirrors {
+        for twin in RuleFixture.all where broker.has(.mirroredQueues) || !twin.needsMirrors {
             let weak = try await TestVhost("\(twin.rule.rawValue) weak", at: endpoint, amqpPort: amqpPort)
             let sound = try await TestVhost("\(twin.rule.rawValue) twin", at: endpoint, amqpPort: amqpPort)
             await #expect(throws: Never.self, "\(twin.rule)") {

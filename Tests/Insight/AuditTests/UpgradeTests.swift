@@ -25,7 +25,7 @@ private func survey(_ versions: [String], queues: String = "[]", policies: [Poli
 private func checklist(_ survey: BrokerSnapshot, to goal: String, flags: String = "[]") throws -> UpgradeChecklist {
     var snapshot = try UpgradeSnapshot(survey)
     snapshot.flags = try decoded(flags)
-    return try UpgradeChecklist(snapshot, goal: try #require(Release(goal)))
+    return try UpgradeChecklist(snapshot, goal: try #require(Version(goal)))
 }
 
 extension UpgradeChecklist {

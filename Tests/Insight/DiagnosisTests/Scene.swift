@@ -197,7 +197,7 @@ struct Watch {
 
     init(version: String = "4.3.6", findsCauses: Bool = true) {
         diagnosis.findsCauses = findsCauses
-        diagnosis.record(.broker(BrokerTraits(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
+        diagnosis.record(.broker(BrokerProfile(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
     }
 
     /// Watches from the start for some minutes.

@@ -8,7 +8,7 @@ import WarrenManagementModel
     private var diagnosis = Diagnosis()
 
     init() {
-        diagnosis.record(.broker(BrokerTraits(EndpointCapabilities(product: .rabbitMQ, version: "4.3.6"))), at: 0)
+        diagnosis.record(.broker(BrokerProfile(EndpointCapabilities(product: .rabbitMQ, version: "4.3.6"))), at: 0)
     }
 
     private var alarms: [Problem] { Verdict(diagnosis.log).alarms.map(\.problem) }

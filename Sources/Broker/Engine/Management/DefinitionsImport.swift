@@ -168,10 +168,7 @@ struct DefinitionsImport {
     /// The users with their limits, the vhosts, the permissions and the global parameters. Only the definitions of a
     /// whole broker contain these.
     private static func settings(of definitions: BrokerDefinitions) -> [Setting] {
-        // Before 3.6, RabbitMQ hashed all passwords with MD5, and its definitions did not name the algorithm (RabbitMQ,
-        // "Credentials and Passwords").
-        let version = definitions.rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
-        let usesMD5ByDefault = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
+        let usesMD5ByDefault = definitions.exporter.has(.onlyMD5Passwords)
         var settings: [Setting] = []
         for var user in definitions.users ?? [] {
             if usesMD5ByDefault, user.hashingAlgorithm == nil {

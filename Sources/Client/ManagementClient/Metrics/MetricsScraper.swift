@@ -137,9 +137,8 @@ final class MetricsScraper: Sendable {
         _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
         vhosts: Set<ExactName>, only vhost: String?
     ) async -> [Result<NodeMetrics, Failure>] {
-        // RabbitMQ 3.10 does not escape the names in the labels of its metrics.
-        let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
-        let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310)
+        let hasEscapes = !EndpointCapabilities(remote: overview).has(.unescapedMetricLabels)
+        let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: hasEscapes)
         let nodes = overview.listeningNodes
         return await withTaskGroup(of: (index: Int, result: Result<NodeMetrics, Failure>).self) { group in
             for (index, target) in targets.enumerated() {

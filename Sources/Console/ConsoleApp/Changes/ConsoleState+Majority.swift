@@ -22,7 +22,7 @@ extension ConsoleState {
     /// Why the cluster cannot change its definitions; nil if it can, or if the nodes are not known.
     var missingMajority: String? {
         let monitor = liveMonitor
-        guard monitor.capabilities?.needsMajorityForDefinitions == true else { return nil }
+        guard monitor.capabilities?.has(.raftMetadata) == true else { return nil }
         let nodes = monitor.cluster.nodes
         // With a single endpoint the console cannot switch nodes, so the node that it talks to must be in the majority.
         if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
@@ -43,15 +43,9 @@ extension ConsoleState {
         if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
         // A change that writes no metadata needs no majority on RabbitMQ. On Warren it does, because nodes in a
         // minority serve no requests at all.
-        if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
+        if Self.withoutMetadata.contains(action), monitor.capabilities?.has(.minorityServesNothing) != true {
+            return nil
+        }
         return missingMajority
-    }
-}
-
-extension EndpointCapabilities {
-    /// Before 4.3, RabbitMQ may keep its definitions in Mnesia, which does not need a majority.
-    fileprivate var needsMajorityForDefinitions: Bool {
-        if product == .warren { return true }
-        return product == .rabbitMQ && isAtLeast(4, 3)
     }
 }

@@ -11,7 +11,7 @@ final class AuditedQueue {
     let policy: [String: JSONValue]
     private let rules: QueueRules
     /// The effective delivery limit; nil if there is none.
-    private(set) var deliveryLimit: Int?
+    let deliveryLimit: Int?
 
     var id: QueueID { info.id }
     var name: String { info.name }
@@ -31,6 +31,7 @@ final class AuditedQueue {
     var deadLetterKey: String? { rules.deadLetterKey }
     var limitsLength: Bool { rules.limitsLength }
     var refusesWhenFull: Bool { rules.refusesWhenFull }
+    var hasNegativeDeliveryLimit: Bool { rules.hasNegativeDeliveryLimit }
     var dropsHead: Bool { rules.dropsHead }
     var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
     /// The shortest delay before a redelivery, in milliseconds; nil unless the queue uses RabbitMQ 4.3's delayed retry.
@@ -42,24 +43,20 @@ final class AuditedQueue {
     }
     /// Whether the queue keeps each dead letter until the target queues confirm it (RabbitMQ, "Quorum Queues": dead
     /// lettering).
-    var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
+    var keepsDeadLetters: Bool { rules.keepsDeadLetters }
 
     /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, or one of a
     /// plugin's type.
-    init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities) {
-        // LavinMQ accepts the type quorum and makes a classic queue.
-        let type = broker.product == .lavinMQ && info.type == .quorum ? nil : info.type
-        guard info.exclusive != true, let kind = Kind(rawValue: (type ?? .classic).rawValue) else { return nil }
+    init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities, nodes: [NodeInfo]) {
+        let policy = policies.definition(of: info)
+        let rules = QueueRules(type: info.type, arguments: info.arguments, policy: policy, on: broker.traits)
+        guard info.exclusive != true, let kind = Kind(rawValue: rules.type.rawValue) else { return nil }
         self.info = info
         self.kind = kind
-        policy = policies.definition(of: info)
-        rules = QueueRules(type: type ?? .classic, arguments: info.arguments, policy: policy)
-        // Only quorum queues have a delivery limit, except on LavinMQ, where classic queues have one too.
-        let isClassicOnLavinMQ = kind == .classic && broker.product == .lavinMQ
-        guard kind == .quorum || isClassicOnLavinMQ else { return }
-        if let limit = rules.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
-            deliveryLimit = limit
-        }
+        self.policy = policy
+        self.rules = rules
+        let members = nodes.filter { info.members?.contains($0.name) == true }
+        deliveryLimit = rules.deliveryLimit(withMembers: members.compactMap(broker.traits(of:)))
     }
 
     /// Whether the setting is an `x-` argument of the queue's declaration, which no policy can change.

@@ -64,7 +64,7 @@ package struct AuditReport: Sendable {
     private static func remarkOnSource(of snapshot: BrokerSnapshot) -> String? {
         if !snapshot.isLive {
             "A file does not include clients, messages, nodes or objects that clients declare."
-        } else if snapshot.broker.product == .lavinMQ {
+        } else if !snapshot.broker.has(.countsPersistentBytes) {
             "Transient messages and followers were not checked: LavinMQ does not report them."
         } else if snapshot.nodes.count == 1 {
             "The broker has one node: if its disk fails, all messages are lost."

@@ -59,11 +59,11 @@ extension Auditor {
     /// Names a kind of message that RabbitMQ counts as dropped although it arrives, such as "direct replies". Nil if
     /// these channels cannot have published any such message.
     private func messagesMiscountedAsDropped(_ channels: [ChannelInfo], in vhost: String) -> String? {
-        guard snapshot.broker.product == .rabbitMQ else { return nil }
-        if vhostsWithDelayedExchange.contains(vhost) { return "delayed messages" }
-        // RabbitMQ 3.10.8 counts direct replies as dropped, but 4.3.6 does not. Only a client that also consumes can be
-        // sending replies.
-        let mayReply = !snapshot.broker.isAtLeast(4, 3) && channels.contains { ($0.consumerCount ?? 0) > 0 }
+        if snapshot.broker.has(.countsDelayedAsDropped), vhostsWithDelayedExchange.contains(vhost) {
+            return "delayed messages"
+        }
+        // Only a client that also consumes can be sending replies.
+        let mayReply = snapshot.broker.has(.countsRepliesAsDropped) && channels.contains { ($0.consumerCount ?? 0) > 0 }
         return mayReply ? "direct replies" : nil
     }
 

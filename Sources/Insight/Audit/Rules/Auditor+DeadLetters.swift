@@ -150,7 +150,7 @@ extension Auditor {
                 "is pushed out of the full queue"
             }
         // With at-least-once dead-lettering, RabbitMQ keeps such a message in the last queue instead of dropping it.
-        let staysInLastQueue = lastQueue.keepsDeadLetters && snapshot.broker.product == .rabbitMQ
+        let staysInLastQueue = lastQueue.keepsDeadLetters && snapshot.broker.has(.keepsCyclingDeadLetters)
         let isCausedByDefaultLimit = isCausedByDeliveryLimit && !start.hasSetting("delivery-limit")
         return finding(
             .deadLetterCycle, isCausedByDefaultLimit ? .note : .warning, start, behind: steps,

@@ -139,7 +139,6 @@ extension Auditor {
     /// A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a restart.
     /// The `durability` drill shows this.
     private var keepsTransientExchanges: Bool {
-        if snapshot.broker.product == .warren { return nodes.count > 1 }
-        return snapshot.broker.isRabbitMQ4 && snapshot.broker.isAtLeast(4, 3)
+        snapshot.broker.has(nodes.count > 1 ? .raftMetadata : .raftMetadataOnSingleNode)
     }
 }

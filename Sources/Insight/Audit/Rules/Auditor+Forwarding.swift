@@ -73,7 +73,7 @@ extension Auditor {
     /// A finding if the messages that wait for a shovel or a federation link are deleted when it restarts.
     /// `deletesBacklog` describes RabbitMQ's behaviour, so other products get no finding.
     private func deletedBacklogFinding(for forwarder: Forwarder) -> Finding? {
-        guard snapshot.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
+        guard snapshot.broker.has(.restartableForwarders), forwarder.deletesBacklog == true else { return nil }
         if forwarder.kind == .shovel {
             return finding(
                 .backlogDeleted, .warning, forwarder,

@@ -123,7 +123,7 @@ extension Auditor {
     /// Whether a queue has priorities. Since RabbitMQ 4.3, every quorum queue does.
     private func hasPriorities(_ queue: AuditedQueue) -> Bool {
         guard queue.kind == .quorum else { return queue.hasArgument("max-priority") }
-        return snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
+        return snapshot.broker.has(.strictQuorumPriorities)
     }
 
     /// A finding if messages expire before their delayed retry is due.
@@ -142,6 +142,13 @@ extension Auditor {
     /// `sources` dead-letter into this queue: then it is to lift the limit.
     private func deliveryLimitFinding(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
+        if limit == 0, queue.hasNegativeDeliveryLimit {
+            return finding(
+                .deliveryLimit, .critical, queue,
+                loss:
+                    "Before RabbitMQ 4.0, a negative delivery limit acts like 0, so a message is dropped the first time that it is put back.",
+                remedy: "Remove its delivery limit, or set it to \(QueueRules.unreachableDeliveryLimit).")
+        }
         let isDefault = !queue.hasSetting("delivery-limit")
         let fate =
             "is dropped when its delivery has failed more than \(limit.counting("time"))"
@@ -157,8 +164,7 @@ extension Auditor {
         // The default limit is only a note, unless dead letters already exceed it when they arrive.
         let severity: Severity = isDefault && overLimitLoss == nil ? .note : .warning
         // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
-        let supportsUnlimited = snapshot.broker.product == .warren || snapshot.broker.isRabbitMQ4
-        guard supportsUnlimited else {
+        guard snapshot.broker.has(.negativeLimitIsUnlimited) else {
             return finding(.deliveryLimit, severity, queue, loss: loss, remedy: "Remove its delivery limit.")
         }
         // A policy cannot lift a limit that is an argument of the queue.
@@ -172,9 +178,7 @@ extension Auditor {
 
     /// Describes the loss if dead letters from one of the `sources` arrive already over the delivery limit.
     private func lossOnArrival(from sources: [AuditedQueue], overLimit limit: Int) -> String? {
-        // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
-        let keepsCount = snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
-        guard keepsCount else { return nil }
+        guard snapshot.broker.has(.deadLettersKeepDeliveryCount) else { return nil }
         let sourceOverLimit = sources.first { source in
             guard let sourceLimit = source.deliveryLimit else { return false }
             return sourceLimit >= limit

@@ -67,7 +67,7 @@ extension Auditor {
 
     /// The steps that grow a quorum queue to a safe number of members; empty if too few nodes are running for that.
     private func addingMembers(to queue: AuditedQueue, memberCount: Int) -> [FixStep] {
-        guard queue.kind == .quorum, snapshot.broker.changesReplicas else { return [] }
+        guard queue.kind == .quorum, snapshot.broker.has(.memberChanges) else { return [] }
         let members = queue.info.members ?? []
         let candidateNodes = snapshot.nodes.filter { $0.running == true && !members.contains($0.name) }
         let membersToAdd = max(0, Self.safeMembers - memberCount)
@@ -79,7 +79,7 @@ extension Auditor {
     private func mirrorFindings(for queue: AuditedQueue) -> [Finding] {
         // The mirroring policies of a definitions file always count, because the file may be imported into a release
         // that supports mirrored queues.
-        let mayMirror = snapshot.broker.mirrorsQueues || !snapshot.isLive
+        let mayMirror = snapshot.broker.has(.mirroredQueues) || !snapshot.isLive
         let hasMirroringPolicy = queue.policy["ha-mode"] != nil && mayMirror
         var findings = [singleCopyFinding(for: queue)]
         if hasMirroringPolicy {
@@ -108,9 +108,7 @@ extension Auditor {
     }
 
     private func promotesUnsynchronisedMirror(of queue: AuditedQueue) -> Bool {
-        // By default RabbitMQ 3 promotes even an unsynchronised mirror ("Classic Queue Mirroring"), but Warren does
-        // not.
-        let defaultPromotion = snapshot.broker.product == .warren ? "when-synced" : "always"
+        let defaultPromotion = snapshot.broker.has(.promotesUnsynchronisedMirrors) ? "always" : "when-synced"
         return (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
     }
 
@@ -164,7 +162,7 @@ extension Auditor {
                 subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: node)),
                 loss: "If \(node) fails, all \(queueCount) pause at once; unconfirmed messages may be lost.",
                 remedy: "Spread the leaders (rabbitmq-queues rebalance quorum).",
-                changes: snapshot.broker.spreadsLeaders ? [.spreadLeaders] : [])
+                changes: snapshot.broker.has(.spreadsLeaders) ? [.spreadLeaders] : [])
         ]
     }
 }

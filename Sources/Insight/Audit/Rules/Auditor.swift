@@ -34,7 +34,7 @@ struct Auditor {
         routing = RoutingTable(
             queues: snapshot.queues.map(\.id), exchanges: snapshot.exchanges, bindings: snapshot.bindings,
             policies: policies)
-        queues = snapshot.queues.compactMap { AuditedQueue($0, policies, on: snapshot.broker) }
+        queues = snapshot.queues.compactMap { AuditedQueue($0, policies, on: snapshot.broker, nodes: snapshot.nodes) }
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { _, last in last }
         unaudited = Set(snapshot.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: snapshot.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
@@ -166,10 +166,12 @@ struct Auditor {
 
     /// The delivery limit that means "no limit": -1 if every node is known to understand that, or else a very high one.
     var liftedDeliveryLimit: Int {
-        let runsOnlyVersion4 =
-            !snapshot.nodes.isEmpty && snapshot.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
-        let understandsUnlimited = snapshot.broker.product == .warren || runsOnlyVersion4
-        return understandsUnlimited ? -1 : QueueBehaviour.unreachableDeliveryLimit
+        let broker = snapshot.broker
+        let releases: [BrokerTraits?] =
+            broker.has(.independentNodes) ? snapshot.nodes.map(broker.traits(of:)) : [broker.traits]
+        let understandsUnlimited =
+            !releases.isEmpty && releases.allSatisfy { $0?.has(.negativeLimitIsUnlimited) == true }
+        return understandsUnlimited ? -1 : QueueRules.unreachableDeliveryLimit
     }
 
     /// The steps that declare a queue for messages that would otherwise be lost, as safely as this broker allows. Empty
@@ -178,7 +180,7 @@ struct Auditor {
         guard queuesByID[id] == nil else { return [] }
         let isQuorum = snapshot.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
-        if snapshot.broker.product == .rabbitMQ, isQuorum {
+        if snapshot.broker.has(.defaultDeliveryLimitNowOrLater), isQuorum {
             // Otherwise RabbitMQ 4's default delivery limit could drop the messages that this queue is meant to keep.
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
         }

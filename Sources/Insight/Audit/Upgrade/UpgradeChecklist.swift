@@ -45,10 +45,10 @@ package struct UpgradeChecklist: Sendable {
     package let source: String
     /// The product with the versions that its nodes run, such as "RabbitMQ 3.13.7".
     package let product: String
-    package let from: Release
+    package let from: Version
     /// The releases to upgrade through, ending with the goal. The checklist covers only the first of them. Empty if the
     /// broker already runs the goal.
-    package let steps: [Release]
+    package let steps: [Version]
     /// The items in the order in which to fix them.
     package var items: [Item] = []
     /// Sentences that describe what could not be read. If there are any, the upgrade is never reported as safe.
@@ -62,7 +62,7 @@ package struct UpgradeChecklist: Sendable {
 
     /// Checks a broker for the next step of its upgrade to `goal`.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
-    package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
+    package init(_ snapshot: UpgradeSnapshot, goal: Version) throws(EndpointError) {
         let brokerSnapshot = snapshot.brokerSnapshot
         source = brokerSnapshot.source
         from = snapshot.release
@@ -83,7 +83,7 @@ package struct UpgradeChecklist: Sendable {
         }
         // The first step may skip releases, and must meet their requirements too.
         let firstTarget = steps.first ?? from
-        let demands = Release.table.filter { from < $0.release && $0.release <= firstTarget }
+        let demands = Version.upgradeTable.filter { from < $0.release && $0.release <= firstTarget }
         let finder = UpgradeFinder(
             snapshot, rules: Set(demands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)), goal: goal)
         // A broker that already runs the goal is checked only for feature flags that are still disabled.

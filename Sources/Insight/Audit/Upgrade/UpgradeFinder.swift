@@ -24,12 +24,12 @@ struct UpgradeFinder {
 
     private var brokerSnapshot: BrokerSnapshot { snapshot.brokerSnapshot }
 
-    init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Release) {
+    init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Version) {
         self.snapshot = snapshot
         auditor = Auditor(snapshot.brokerSnapshot)
         self.rules = rules
         requiredFlags = flags
-        deniesGlobalQoS = Release.table.contains {
+        deniesGlobalQoS = Version.upgradeTable.contains {
             snapshot.release < $0.release && $0.release <= goal && $0.rules.contains(.globalQoS)
         }
     }
@@ -53,7 +53,7 @@ struct UpgradeFinder {
         case .mirroringPolicy, .mirroringKeys:
             // Both rules report policies with `ha-mode`, and only one of them applies. Such a policy stops a RabbitMQ 4
             // node from joining its cluster, but a single node still starts, so it gets the milder rule.
-            let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.product == .rabbitMQ
+            let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.has(.independentNodes)
             let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
             // The table of releases lists only `.mirroringPolicy`, which stands for both rules.
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
@@ -81,9 +81,8 @@ struct UpgradeFinder {
 
     private var oldPatchItems: [Item] {
         let outdatedNodes = nodes.filter { node in
-            // Only a 3.11 version is a plain number once this prefix is removed.
-            guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
-            return patch < Self.minPatchOf311
+            guard let version = node.version.flatMap(Version.init) else { return false }
+            return (Version(3, 11)..<Version(3, 11, Self.minPatchOf311)).contains(version)
         }
         return outdatedNodes.map { item(.oldPatch, .node, $0.name, $0.version ?? "") }
     }
@@ -129,7 +128,7 @@ struct UpgradeFinder {
 
     /// The nodes, if the broker is RabbitMQ. Warren's nodes are left out, because they also report the type "ram" when
     /// they have no data directory.
-    private var nodes: [NodeInfo] { brokerSnapshot.broker.product == .rabbitMQ ? brokerSnapshot.nodes : [] }
+    private var nodes: [NodeInfo] { brokerSnapshot.broker.has(.independentNodes) ? brokerSnapshot.nodes : [] }
 
     /// The items for feature flags that are not enabled. Experimental flags are left out, because a later release may
     /// be unable to upgrade from them. While the nodes run different releases, no fix is offered, because the broker

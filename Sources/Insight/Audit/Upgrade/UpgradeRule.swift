@@ -1,5 +1,5 @@
 /// Something that must be dealt with before an upgrade of RabbitMQ. The cases are in the order in which to fix them,
-/// and the raw values appear in reports. ``Release/table`` says which release introduces which rule.
+/// and the raw values appear in reports. ``Version/upgradeTable`` says which release introduces which rule.
 package enum UpgradeRule: String, CaseIterable, Sendable {
     case experimentalKhepri = "experimental-khepri"
     case oldPatch = "old-patch"

@@ -6,7 +6,7 @@ package struct UpgradeSnapshot: Sendable {
     var connections: [ConnectionInfo] = []
     var flags: [FeatureFlag] = []
     /// The release of the oldest node.
-    package let release: Release
+    package let release: Version
     /// The versions that the nodes run, the oldest first. There are several during an upgrade.
     let versions: [String]
 
@@ -22,7 +22,7 @@ package struct UpgradeSnapshot: Sendable {
                 "the checklist",
                 reason: #"the file does not name its release; add a field such as "rabbit_version": "3.13.7""#)
         }
-        let oldestRelease: Release? = broker.product == .warren ? Release.ofWarren : Release(versions[0])
+        let oldestRelease: Version? = broker.product == .warren ? Version.ofWarren : Version(versions[0])?.series
         guard let release = oldestRelease else {
             throw .notBegun("the checklist", reason: "the broker does not report its version")
         }
@@ -31,8 +31,7 @@ package struct UpgradeSnapshot: Sendable {
     }
 
     private static func oldestFirst(_ versions: Set<String>) -> [String] {
-        func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
-        return versions.sorted { numbers($0).lexicographicallyPrecedes(numbers($1)) }
+        versions.sorted { (Version($0) ?? .unknown) < (Version($1) ?? .unknown) }
     }
 
     private mutating func addGapsForUncheckedParts() {
@@ -54,7 +53,7 @@ package struct UpgradeSnapshot: Sendable {
             try await snapshot.brokerSnapshot.readUnlessRefused("Connections") { () throws(EndpointError) in
                 try await endpoint.everyConnection(vhost: nil)
             } ?? []
-        guard snapshot.brokerSnapshot.broker.product == .rabbitMQ, let broker = endpoint as? any FeatureInspecting
+        guard snapshot.brokerSnapshot.broker.has(.independentNodes), let broker = endpoint as? any FeatureInspecting
         else {
             return snapshot
         }
@@ -66,11 +65,12 @@ package struct UpgradeSnapshot: Sendable {
     }
 
     /// The releases that a checklist can be made for, newest first. If an upgrade is under way, its target comes first.
-    package var goals: [Release] {
-        let laterReleases = Array(Release.targets.filter { $0 > release }.reversed())
+    package var goals: [Version] {
+        let laterReleases = Array(Version.upgradeTargets.filter { $0 > release }.reversed())
         guard !laterReleases.isEmpty else { return [release] }
         // An upgrade is under way if some node already runs one of the later releases.
-        guard brokerSnapshot.broker.product == .rabbitMQ, let newestRunning = versions.last.flatMap(Release.init),
+        guard brokerSnapshot.broker.has(.independentNodes),
+            let newestRunning = versions.last.flatMap({ Version($0)?.series }),
             laterReleases.contains(newestRunning)
         else { return laterReleases }
         return [newestRunning] + laterReleases.filter { $0 != newestRunning }

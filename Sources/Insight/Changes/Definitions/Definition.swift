@@ -147,9 +147,7 @@ extension BrokerDefinitions {
     /// Marks a user's hash as MD5 if the export is from before RabbitMQ 3.6, which had only that algorithm and did not
     /// name it (RabbitMQ, "Credentials and Passwords").
     private func withAlgorithm(_ user: UserInfo) -> UserInfo {
-        let version = rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
-        let isBefore36 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
-        guard user.hashingAlgorithm == nil, isBefore36 else { return user }
+        guard user.hashingAlgorithm == nil, exporter.has(.onlyMD5Passwords) else { return user }
         var user = user
         user.hashingAlgorithm = "rabbit_password_hashing_md5"
         return user

@@ -203,19 +203,19 @@ package struct DefinitionsComparison: Hashable, Sendable {
         let name = item.id.names.first
         let value = item.fields["value"]?.stringValue ?? ""
         switch item.id.kind {
-        case .topicPermission where !broker.hasTopicPermissions: return "does not support topic permissions"
-        case .userLimit where !broker.hasUserLimits: return "does not support user limits"
-        case .parameter where broker.product == .warren: return "does not support the component \(name ?? "")"
+        case .topicPermission where !broker.has(.topicPermissions): return "does not support topic permissions"
+        case .userLimit where !broker.has(.userLimits): return "does not support user limits"
+        case .parameter where broker.has(.fixedFeatures): return "does not support the component \(name ?? "")"
         case .vhostSetting where name == Definition.defaultQueueType:
-            if !broker.hasDefaultQueueType { return "does not support a default queue type" }
+            if !broker.has(.defaultQueueType) { return "does not support a default queue type" }
             return broker.queueTypes.contains(QueueType(rawValue: value)) ? nil : "does not support \(value) queues"
         case .vhostSetting where name == Definition.description || name == Definition.tags:
             let exists = brokerItems[Definition.ID(.vhost, item.id.vhost)] != nil
-            return exists && !broker.changesVhostDescriptions ? "cannot change this for an existing vhost" : nil
-        case .policy where !broker.mirrorsQueues && broker.product == .rabbitMQ:
+            return exists && !broker.has(.editableVhosts) ? "cannot change this for an existing vhost" : nil
+        case .policy where broker.has(.rejectsMirroringPolicies):
             return item.fields.keys.contains { $0.hasPrefix("ha-") }
                 ? "rejects queue mirroring policies; strip the mirroring keys" : nil
-        case .queue where broker.product == .warren:
+        case .queue where broker.has(.fixedFeatures):
             let type = item.fields["type"]?.stringValue ?? ""
             return broker.queueTypes.contains(QueueType(rawValue: type)) ? nil : "does not support \(type) queues"
         default: return nil

@@ -63,7 +63,7 @@ extension SideEffectFinder {
     /// Warns about the classic queues that clients could no longer redeclare. The broker adds the new default type to a
     /// declaration without a type, which then conflicts with the existing queue.
     private mutating func setDefaultQueueType(_ type: String, in vhost: String) throws(Part) {
-        guard type != "classic", try topology.broker().product == .rabbitMQ,
+        guard type != "classic", try topology.broker().has(.defaultTypeBreaksRedeclaring),
             try topology.vhosts().contains(where: { $0.name.exact == vhost.exact && $0.defaultQueueType != type })
         else { return }
         for queue in try topology.queues(in: vhost) where queue.type == .classic && queue.durable == true {

@@ -205,7 +205,9 @@ struct SideEffectFinder {
                 return deletedExchanges.contains(ObjectID(vhost: vhost, name: name))
             }
             for queue in try topology.queues(in: vhost) where !edits.deletedQueues.contains(queue.id) {
-                let target = try topology.settings(of: queue.id).flatMap({ QueueRules($0).deadLetterExchange })
+                let target = try topology.settings(of: queue.id).flatMap({
+                    QueueRules($0, on: .unknown).deadLetterExchange
+                })
                 if isDeleted(target) { warn(.deadLettersLost, of: queue.name) }
             }
             for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
@@ -268,7 +270,7 @@ struct SideEffectFinder {
         let behaviour = QueueBehaviour(queue, on: try topology.broker())
         // At the default limit, one more requeue rarely drops a message. With a dead-letter exchange, a message that
         // exceeds the limit goes there instead of being dropped.
-        guard let limit = behaviour.deliveryLimit?.limit, limit < QueueBehaviour.defaultDeliveryLimit,
+        guard let limit = behaviour.deliveryLimit?.limit, limit < QueueRules.defaultDeliveryLimit,
             !behaviour.hasDeadLetterExchange
         else { return }
         if consumers.contains(where: { $0.ackRequired != false }) { warn(.returnAtDeliveryLimit, of: id.name) }
@@ -294,7 +296,7 @@ struct SideEffectFinder {
     /// Records what happens to an auto-delete or expiring queue if the cancelled `consumers` are its last ones.
     /// `listedCount` is the number of consumers that the broker lists for it.
     private mutating func cancel(_ consumers: [ConsumerInfo], of listedCount: Int, on queue: QueueInfo) throws(Part) {
-        let expires = QueueRules(queue).expires
+        let expires = QueueRules(queue, on: .unknown).expires
         let isDeletedWhenUnused = queue.autoDelete == true || expires != nil
         guard isDeletedWhenUnused, let measuredQueue = try topology.queueWithStatistics(queue.id) else { return }
         // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
@@ -315,7 +317,7 @@ struct SideEffectFinder {
         else { return }
         // A queue gets its messages back before it is deleted, and dead-letters the excess. The exception is an
         // auto-delete queue on RabbitMQ, which is deleted first.
-        let isDeletedFirst = try topology.broker().product == .rabbitMQ && queue.autoDelete == true
+        let isDeletedFirst = try topology.broker().has(.autoDeletesBeforeRequeue) && queue.autoDelete == true
         let deadLettersExcess = rules.deadLetterExchange != nil && !isDeletedFirst
         if edits.deletedQueues.contains(id), !deadLettersExcess { return }
         let prefetchLimits = consumers.map { consumer -> Int in
@@ -358,8 +360,10 @@ struct SideEffectFinder {
             let losesMirrors = old.definition["ha-mode"] != nil && new.definition["ha-mode"] == nil
             if losesMirrors { warn(.mirrorsEnd, of: queue.name) }
             warnIfNewlyApplied(new.policy, to: queue, replacing: replacedMirrorPolicies)
-            let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
-            let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)
+            let oldRules = QueueRules(
+                type: queue.type, arguments: queue.arguments, policy: old.definition, on: broker.traits)
+            let rules = QueueRules(
+                type: queue.type, arguments: queue.arguments, policy: new.definition, on: broker.traits)
             warnOfExpiry(in: queue, from: oldRules, to: rules)
             newRules[queue.id] = rules
             if mayPushOutMessages(of: queue, from: oldRules, to: rules, on: broker) {
@@ -404,7 +408,7 @@ struct SideEffectFinder {
     ) -> Bool {
         // RabbitMQ applies a classic queue's new limit before its new overflow mode. So a queue that is switched to
         // rejecting publishes still drops its excess once (findings/policy-drops-before-it-refuses.sh).
-        let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
+        let dropsFirst = broker.has(.dropsBeforeRefusing) && queue.type != .quorum && !oldRules.refusesWhenFull
         let changesLimit = rules.maxLength != oldRules.maxLength || rules.maxBytes != oldRules.maxBytes
         let changesLimitOrMode = changesLimit || rules.dropsHead != oldRules.dropsHead
         let dropsExcess = !rules.refusesWhenFull || dropsFirst
@@ -438,7 +442,8 @@ struct SideEffectFinder {
     /// The rules that a queue has after the changes; nil if it does not exist yet.
     private func rules(of id: QueueID) throws(Part) -> QueueRules? {
         if let rules = newRules[id] { return rules }
-        return try topology.settings(of: id).map { QueueRules($0) }
+        let broker = try topology.broker().traits
+        return try topology.settings(of: id).map { QueueRules($0, on: broker) }
     }
 
     /// Adds `count` ready messages to a queue that drops its oldest messages when full. Records the overflow, and

@@ -218,7 +218,7 @@ struct ByteUse: Sendable {
     /// The remedy of changing the limit, which buys time whatever the cause.
     static func limitRemedy(for resource: Resource, _ facts: Facts) -> Remedy {
         let command = resource == .memory ? "set_vm_memory_high_watermark" : "set_disk_free_limit"
-        let how = facts.observed.broker?.isRabbitMQ == true ? " with rabbitmqctl \(command)" : ""
+        let how = facts.observed.traits.has(.rabbitMQTools) ? " with rabbitmqctl \(command)" : ""
         return resource == .memory
             ? Remedy("If the machine has memory to spare, raise the limit\(how). That loses nothing.")
             : Remedy("Add disk space, or lower the limit\(how) if there is enough. That loses nothing.")

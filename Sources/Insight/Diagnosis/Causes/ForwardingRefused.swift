@@ -58,12 +58,11 @@ struct ForwardingRefused: ProblemRule {
 
     /// The delivery limit at which a forwarder's source queue drops a requeued message; nil if it never does.
     private static func droppingDeliveryLimit(of source: QueueFacts) -> Int? {
-        let broker = source.facts.observed.capabilities
         // Since RabbitMQ 4.3, a forwarder's requeue does not count towards the limit.
-        guard !broker.isAtLeast(4, 3) else { return nil }
+        guard !source.facts.observed.traits.has(.uncountedRequeues) else { return nil }
         // A message that reaches the limit is not lost if the queue can dead-letter it.
         guard source.deadLetterFate.isLost else { return nil }
-        return source.rules.deliveryLimit(on: broker)
+        return source.rules.deliveryLimit
     }
 
     var summary: String {

@@ -205,7 +205,7 @@ final class Facts {
     /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also
     /// consumes requests, so drops are taken for replies only if their connection has a consumer.
     lazy var vhostsWithReplies: Set<ExactName> = {
-        guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
+        guard observed.traits.has(.countsRepliesAsDropped) else { return [] }
         let channels = observed.channels.values
         let consumingConnections = Set(channels.filter { ($0.info.consumerCount ?? 0) > 0 }.map(\.info.connectionName))
         let replyingChannels = channels.filter {

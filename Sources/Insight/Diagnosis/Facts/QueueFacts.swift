@@ -64,7 +64,7 @@ final class QueueFacts {
         if let backlog { latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total) }
         self.backlog = backlog
         self.latest = latest
-        rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:])
+        rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:], on: facts.observed.traits)
     }
 
     var object: BrokerObject { .queue(id) }
@@ -280,9 +280,7 @@ final class QueueFacts {
         }
         // With at-least-once dead-lettering, a queue keeps its dead letters until they can be routed. Also assume that
         // they are kept if the routes are unknown or out of date.
-        // The broker uses that strategy only if the queue also rejects publishes when it is full.
-        let isAtLeastOnce = rules.wantsAtLeastOnce && rules.refusesWhenFull
-        guard !isAtLeastOnce, let routing = facts.routing, let routes = deadLetterRoutes, !isNewerThanRouting
+        guard !rules.keepsDeadLetters, let routing = facts.routing, let routes = deadLetterRoutes, !isNewerThanRouting
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
         let deadEnds = routes.filter { $0.queues == [] && !$0.route.passesPlugin }

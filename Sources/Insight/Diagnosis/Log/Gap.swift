@@ -238,7 +238,7 @@ extension QueueFacts {
     fileprivate var isObservedTooBriefly: Bool {
         guard role == .work, !facts.troubledObjects.contains(object) else { return false }
         // On RabbitMQ, wait until the queue's stored samples have been requested, because they may settle the question.
-        guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }
+        guard record.hasPast || !facts.observed.traits.has(.keptCounters) else { return false }
         // Consumers that have not finished a job yet may be stuck, or may just have long jobs.
         if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
         let isTooShortForTrend = history.span < facts.scaled(BacklogGrowth.minTime)

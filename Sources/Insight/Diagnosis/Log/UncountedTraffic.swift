@@ -25,7 +25,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     /// The names of the protocols that connected clients use and whose messages RabbitMQ does not count.
     static func protocols(_ facts: Facts) -> [String] {
-        guard facts.observed.broker?.isRabbitMQ == true else { return [] }
+        guard facts.observed.traits.has(.countsOnlyAMQP091) else { return [] }
         let protocolNames = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
             if connection.isMQTT { return "MQTT" }
             if connection.hasSessions { return "AMQP 1.0" }
@@ -43,7 +43,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
             let hasMessages = (facts.observed.queues[id]?.latest?.total ?? 0) > 0
             if hasMessages { traffic[id] = UncountedTraffic(incoming: .unknown) }
         }
-        guard facts.observed.broker?.isRabbitMQ == true else { return traffic }
+        guard facts.observed.traits.has(.countsOnlyAMQP091) else { return traffic }
         for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + localShovelInflows(facts) {
             for id in queues { traffic[id, default: UncountedTraffic()].incoming = traffic[id]?.incoming + rate }
         }

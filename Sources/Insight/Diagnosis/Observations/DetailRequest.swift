@@ -88,7 +88,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// The requests about channels, vhosts, nodes, connections and users. They are sent only to RabbitMQ.
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
-        guard facts.observed.broker?.isRabbitMQ == true else { return [] }
+        guard facts.observed.traits.has(.keptCounters) else { return [] }
         let oneOffQuestions = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
         return oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts)
             + userQuestions(facts)
@@ -101,7 +101,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         // the help of its settings, and is read for its statistics.
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         // A queue that is listed with its statistics is read only for the broker's stored samples.
-        let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
+        let keepsSamples = observed.traits.has(.keptCounters) && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
         guard canRankQueues else { return exclusiveQueueToIdentify(facts) }
         let rankedSuspects = observed.queues.records.compactMap { id, record -> Suspect? in
@@ -193,7 +193,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The minimum time between two individual readings of a screened queue.
     private static func pauseBetweenReadings(isUrgent: Bool, _ facts: Facts) -> Seconds {
         // If the broker keeps no samples, only frequent readings can build a history.
-        let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
+        let needsOwnSamples = !facts.observed.traits.has(.keptCounters)
         return isUrgent || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
     }
 
@@ -297,7 +297,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// Repeated requests for the links of each AMQP 1.0 connection. Only the first request for a connection is urgent.
     private static func linkQuestions(_ facts: Facts) -> [ClientQuestion] {
-        guard facts.observed.broker?.listsSessions == true else { return [] }
+        guard facts.observed.traits.has(.sessions) else { return [] }
         let connections = facts.observed.connections.values.filter(\.info.hasSessions)
         return connections.sorted { $0.info.name < $1.info.name }.map { connection in
             ClientQuestion(

@@ -30,7 +30,8 @@ struct Observations: Sendable {
     /// How long some records are kept for an object that is missing from the lists, because it may come back.
     private static var gracePeriod: Seconds { Timeline<Int>.maxGap }
 
-    private(set) var broker: BrokerTraits?
+    private(set) var broker: BrokerProfile?
+    private(set) var capabilities = EndpointCapabilities(product: .other(""), version: "")
     private(set) var contactFailure: String?
     /// When each list was last read, and why the last attempt failed.
     private(set) var readAt: [Source: Seconds] = [:]
@@ -87,7 +88,10 @@ struct Observations: Sendable {
             startedAt = startedAt ?? now
         }
         switch reading {
-        case .broker(let traits): broker = traits
+        case .broker(let profile):
+            broker = profile
+            capabilities = profile.capabilities
+            queues.broker = traits
         case .contact(let failure): contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
         case .nodes(let list): record(list, at: now)
@@ -241,9 +245,7 @@ struct Observations: Sendable {
     /// Whether the last attempt to read a list has failed, or is overdue.
     func isStale(_ source: Source) -> Bool { failures[source] != nil || overdue.contains(source) }
 
-    var capabilities: EndpointCapabilities {
-        broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
-    }
+    var traits: BrokerTraits { capabilities.traits }
 
     /// A count from the broker, limited so that it is not negative and sums cannot overflow.
     private static func clamped(_ count: Int?) -> Int { count.asCount }
@@ -357,7 +359,7 @@ struct Observations: Sendable {
     private mutating func addToVhostsWithoutStatistics(
         _ gains: [ExactName: (published: Int, dropped: Int, returned: Int)], at now: Seconds
     ) {
-        guard broker?.isRabbitMQ != true else { return }
+        guard !traits.has(.vhostCounters) else { return }
         for index in vhosts.values.indices where vhosts.values[index].info.messageStats == nil {
             var sum = vhosts.values[index].history.last ?? StatsSample(nil)
             let gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
@@ -434,7 +436,7 @@ struct Observations: Sendable {
         for case (let user?, let userConnections) in byUser {
             // RabbitMQ's list misses short-lived connections, so each user's connections are requested separately. Here
             // the list only supplies client names.
-            if broker?.isRabbitMQ == true {
+            if traits.has(.listsConnectionsLate) {
                 turnover[user]?.learnNames(userConnections)
             } else {
                 turnover[user, default: Turnover()].record(userConnections, at: now)

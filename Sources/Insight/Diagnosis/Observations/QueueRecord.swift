@@ -79,23 +79,23 @@ struct QueueRecord: Sendable {
     }
 
     /// Records the queue's row from a list of all queues with their statistics.
-    mutating func record(listed queue: QueueInfo, at now: Seconds) {
+    mutating func record(listed queue: QueueInfo, on broker: BrokerTraits, at now: Seconds) {
         screening = nil
-        record(queue, at: now)
+        record(queue, on: broker, at: now)
     }
 
-    mutating func record(settings queue: QueueInfo) {
+    mutating func record(settings queue: QueueInfo, on broker: BrokerTraits) {
         isListedAsDown = !queue.isServing
         // A response without the effective policy must not replace rules that were derived with it.
-        if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue) }
+        if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue, on: broker) }
         type = queue.type
         isExclusive = queue.exclusive == true
         isAutoDelete = queue.autoDelete == true
     }
 
     /// Records the queue's settings, and adds its statistics to the histories.
-    private mutating func record(_ queue: QueueInfo, at now: Seconds) {
-        record(settings: queue)
+    private mutating func record(_ queue: QueueInfo, on broker: BrokerTraits, at now: Seconds) {
+        record(settings: queue, on: broker)
         info = queue
         readAt = now
         owner = queue.owner?.name ?? owner
@@ -114,13 +114,13 @@ struct QueueRecord: Sendable {
 
     /// Records the response to a request for this queue alone. `queue` is nil if there was no response, and `past` is
     /// nil if it had no stored samples.
-    mutating func record(alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
+    mutating func record(alone queue: QueueInfo?, past: KeptCounters?, on broker: BrokerTraits, at now: Seconds) {
         askedAt = now
         // A queue that is watched only through the list of counts is rarely read, so its history has gaps. The broker's
         // samples replace it.
         let isWatchedByCounts = screening != nil
         if past != nil, isWatchedByCounts { history = Timeline() }
-        if let queue { record(queue, at: now) }
+        if let queue { record(queue, on: broker, at: now) }
         // Take the consumers only from this response, because Warren's broker omits their channels in the list of
         // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }

@@ -16,6 +16,8 @@ struct QueueTable: Sendable {
         let firstSeen: Seconds
     }
 
+    /// The traits by which the settings of the queues are interpreted.
+    var broker = BrokerTraits.unknown
     /// All queues except the quiet ones.
     private(set) var records: [QueueID: QueueRecord] = [:]
     /// Whether there are so many queues that only their counts and settings are listed. Suspicious queues are then read
@@ -67,7 +69,7 @@ struct QueueTable: Sendable {
         }
         for queue in list {
             if records[queue.id] == nil { records[queue.id] = newRecord(of: queue.id, firstSeen: now) }
-            records[queue.id]?.record(listed: queue, at: now)
+            records[queue.id]?.record(listed: queue, on: broker, at: now)
         }
         finishList(hasSameQueues: hasSameQueues, at: now)
     }
@@ -148,7 +150,7 @@ struct QueueTable: Sendable {
     /// Records the response for a single queue. `queue` is nil if there was no response.
     mutating func record(_ id: QueueID, alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
         keepRecord(of: id)
-        records[id]?.record(alone: queue, past: past, at: now)
+        records[id]?.record(alone: queue, past: past, on: broker, at: now)
     }
 
     /// Stores the user and heartbeat of one consumer's connection in each queue's record. `connection` looks up a
@@ -173,7 +175,9 @@ struct QueueTable: Sendable {
                 let definition = policies.applied(to: queue).effectivePolicyDefinition ?? [:]
                 definitions[id] = definition.isEmpty ? nil : definition
             }
-            if records[id] != nil, let settings = settings(of: id) { records[id]?.record(settings: settings) }
+            if records[id] != nil, let settings = settings(of: id) {
+                records[id]?.record(settings: settings, on: broker)
+            }
             keepRecordUnlessQuiet(of: id)
         }
     }
@@ -222,7 +226,7 @@ struct QueueTable: Sendable {
         var record = newRecord(of: id, firstSeen: place.firstSeen)
         // The counts of a quiet queue have been the same from its first listing to the latest.
         for time in [place.firstSeen, countedAt] { record.record(counts[place.index], at: time) }
-        if let settings = settings(of: id) { record.record(settings: settings) }
+        if let settings = settings(of: id) { record.record(settings: settings, on: broker) }
         return record
     }
 

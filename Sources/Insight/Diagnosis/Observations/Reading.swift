@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// One answer of a broker. Every list is complete: it has the objects of all virtual hosts that the user may see.
 package enum Reading: Sendable, Codable {
-    case broker(BrokerTraits)
+    case broker(BrokerProfile)
     /// Whether the broker answers; the text says why it does not.
     case contact(failure: String?)
     case nodes([NodeReport])
@@ -95,29 +95,25 @@ package enum Source: String, CaseIterable, Sendable, Codable {
 }
 
 /// What the rules must know about a broker as a product, and about the user.
-package struct BrokerTraits: Hashable, Sendable, Codable {
-    /// Whether the broker is RabbitMQ, rather than Warren or LavinMQ.
-    package var isRabbitMQ: Bool
-    /// The version as the broker reports it, such as "4.3.6".
-    package var version: String
+package struct BrokerProfile: Hashable, Sendable, Codable {
+    private let product: String
+    private let version: String
     /// How often its statistics change.
-    package var statisticsInterval: Seconds
-    /// Whether it shows the links of AMQP 1.0 connections.
-    package var listsSessions: Bool
-    /// Whether the user sees the connections and channels of other users.
-    package var seesAllClients: Bool
+    let statisticsInterval: Seconds
+    /// Whether the user sees all vhosts, and the connections, channels and consumers of other users.
+    package let seesAllClients: Bool
 
     /// Keeps only what the rules use, so that a recording stays small.
     package init(_ broker: EndpointCapabilities) {
-        isRabbitMQ = broker.product == .rabbitMQ
+        product = broker.product.name
         version = broker.version
-        listsSessions = broker.listsSessions
-        statisticsInterval = broker.product == .warren ? 0 : broker.statisticsInterval / .seconds(1)
+        statisticsInterval = broker.has(.liveStatistics) ? 0 : broker.statisticsInterval / .seconds(1)
         seesAllClients = broker.user?.has(.monitoring) != false
     }
 
-    var capabilities: EndpointCapabilities {
-        EndpointCapabilities(product: isRabbitMQ ? .rabbitMQ : .warren, version: version)
+    /// The product and its version, without anything that was learned from the endpoint.
+    package var capabilities: EndpointCapabilities {
+        EndpointCapabilities(product: .init(name: product), version: version)
     }
 }
 

@@ -20,11 +20,10 @@ struct NodeDown: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let nodes = facts.observed.nodes
-        let isBeforeRabbitMQ4 = facts.observed.broker.map { $0.isRabbitMQ && !$0.capabilities.isAtLeast(4, 0) } ?? false
         return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
-                nodes: nodes.count, hasMnesia: isBeforeRabbitMQ4)
+                nodes: nodes.count, hasMnesia: facts.observed.traits.has(.mnesia))
             let mayBePlanned = [.draining, .stopped, .starting].contains(node.state)
             var detection = cause.detection(
                 mayBePlanned ? .warning : .critical, BrokerObject(.node, node.name),

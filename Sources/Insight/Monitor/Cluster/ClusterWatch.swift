@@ -77,13 +77,13 @@ struct ClusterWatch: Sendable {
     /// record their own timeline. With several configured addresses, all are polled even if only one node is known,
     /// because that node may have left its cluster.
     private func shouldPollEachNode(_ contact: Contact) -> Bool {
-        guard mayAskNodes, contact.broker?.product == .rabbitMQ else { return false }
+        guard mayAskNodes, contact.broker?.has(.independentNodes) == true else { return false }
         return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
     }
 
     /// The watched quorum queues with several members; empty if the broker cannot report the status of members.
     private func replicatedQueues(_ contact: Contact) -> [QueueLeadership] {
-        guard contact.broker?.changesReplicas == true else { return [] }
+        guard contact.broker?.has(.memberChanges) == true else { return [] }
         return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
     }
 
@@ -451,7 +451,7 @@ struct ClusterWatch: Sendable {
     ) {
         guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
         let earliestPromptStart = time.upperBound - Self.maxListTime
-        let canPollNodes = mayAskNodes && contact.broker?.product == .rabbitMQ
+        let canPollNodes = mayAskNodes && contact.broker?.has(.independentNodes) == true
         let hasNodesToAsk = listedNodes.count > 1 || shouldPollEachNode(contact)
         let hasOtherEvidence = canPollNodes && hasNodesToAsk
         guard hasOtherEvidence else {

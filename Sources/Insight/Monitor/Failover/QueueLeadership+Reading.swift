@@ -33,7 +33,7 @@ extension QueueLeadership {
         of queue: QueueInfo, _ endpoint: any Inspecting
     ) async throws(EndpointError) -> [ReplicaStatus] {
         // `changesReplicas` also says whether the broker can list a queue's members.
-        guard queue.type == .quorum, try await endpoint.capabilities().changesReplicas,
+        guard queue.type == .quorum, try await endpoint.capabilities().has(.memberChanges),
             let endpoint = endpoint as? any ReplicaInspecting
         else { return [] }
         do throws(EndpointError) {

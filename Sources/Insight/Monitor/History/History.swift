@@ -242,7 +242,8 @@ private struct QueueHistory: Sendable {
         // The delayed retries and pending dead letters that a quorum queue keeps back are not tracked here.
         headroom =
             ready == 0
-            ? nil : Headroom(QueueRules(queue), ready: ready, keptBack: 0, readyBytes: queue.messageBytesReady)
+            ? nil
+            : Headroom(QueueRules(queue, on: .unknown), ready: ready, keptBack: 0, readyBytes: queue.messageBytesReady)
         trend = BacklogTrend(points, headroom: headroom)
     }
 

@@ -191,7 +191,7 @@ struct Demand: Equatable, Sendable {
             followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
         // RabbitMQ logs a line for each of these requests, and there is one request per queue, so limit their rate.
         let logLimit: Duration =
-            broker.capabilities.product == .rabbitMQ
+            broker.capabilities.has(.logsMemberStatus)
             ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
         return Pace(interval: max(interval, minInterval, logLimit))
     }

@@ -39,7 +39,7 @@ package enum Resource: Hashable, Sendable {
         case .timeline: broker.recordsTimeline
         // A broker's own timeline already names the leaders, so ask such a broker only if it also reports the status of
         // a queue's members, which `changesReplicas` implies.
-        case .leadership: broker.changesReplicas || !broker.recordsTimeline
+        case .leadership: broker.has(.memberChanges) || !broker.recordsTimeline
         case .declared(let key): key.isSupported(broker)
         default: true
         }

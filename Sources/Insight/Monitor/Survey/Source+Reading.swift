@@ -5,7 +5,7 @@ extension Source {
     /// Reads all pages of the list. Returns nil if this broker does not have it.
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading? {
         let broker = try await endpoint.capabilities()
-        let rabbitMQ = broker.product == .rabbitMQ ? endpoint as? any Surveying : nil
+        let rabbitMQ = broker.has(.keptCounters) ? endpoint as? any Surveying : nil
         switch self {
         case .overview: return .overview(try await endpoint.overview())
         // The nodes are not read here, because the diagnosis gets them from the monitor's model of the cluster.
@@ -52,7 +52,7 @@ extension Source {
         let vhosts = try await settings.settings([.vhostLimit], vhost: nil, name: nil).vhostLimits
         // Only an administrator may read the limits of users. A user whose tags are unknown may try.
         let mayBeAdministrator = broker.user?.has(.administrator) ?? true
-        guard broker.hasUserLimits, mayBeAdministrator else {
+        guard broker.has(.userLimits), mayBeAdministrator else {
             return .limits(vhosts: vhosts, users: [])
         }
         if let rabbitMQ { return .limits(vhosts: vhosts, users: try await rabbitMQ.userLimits()) }
@@ -70,7 +70,7 @@ extension Source {
         _ read: (any Forwarding) async throws(EndpointError) -> Reading
     ) async throws(EndpointError) -> Reading? {
         let capabilities = try await endpoint.capabilities()
-        guard capabilities.forwardsMessages, let plugin = endpoint as? any Forwarding else { return nil }
+        guard capabilities.has(.forwarders), let plugin = endpoint as? any Forwarding else { return nil }
         do throws(EndpointError) {
             return try await read(plugin)
         } catch .refused(let resource, let reason) {
@@ -89,7 +89,7 @@ extension DetailRequest {
     /// Reads the object for the diagnosis. Brokers other than RabbitMQ can only be asked for a queue, without its past
     /// samples. Any other request to them yields `unanswered`.
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
-        if try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying,
+        if try await endpoint.capabilities().has(.keptCounters), let rabbitMQ = endpoint as? any Surveying,
             let reading = try await read(atRabbitMQ: rabbitMQ, endpoint)
         {
             return reading

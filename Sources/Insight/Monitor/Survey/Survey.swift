@@ -55,7 +55,7 @@ struct Survey: Sendable {
     private(set) var needsEvaluation = false
 
     // The values that were last passed to the diagnosis, so that only changes are passed on.
-    private var traits: BrokerTraits?
+    private var profile: BrokerProfile?
     private var contactFailure: String?
     private var nodes: [NodeReport]?
     private var nodesError: EndpointError?
@@ -95,7 +95,7 @@ struct Survey: Sendable {
             needs.append(Need(query: query, priority: .background, pace: requestedPace))
         }
         // Listing the nodes requires the `monitoring` tag. Without it, the alarms need a query of their own.
-        if capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == false {
+        if capabilities.has(.alarmCheck), capabilities.user?.has(.monitoring) == false {
             needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))
         }
         return needs
@@ -106,7 +106,8 @@ struct Survey: Sendable {
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
         // A batch fetches stored samples, which are requested only from RabbitMQ.
         let minBatchSize =
-            traits?.isRabbitMQ == true ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
+            profile?.capabilities.has(.keptCounters) == true
+            ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
         // Round the time down, so that the budget is refilled only once per tick.
         objects.admit(minBatchSize: minBatchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
         return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
@@ -122,7 +123,7 @@ struct Survey: Sendable {
         case .queues where !broker.longLists.contains(.queues): .allQueues
         // The diagnosis needs all vhosts, so it can share the panel's counts only while no vhost is chosen.
         // RabbitMQ provides counts with or without Prometheus, but other brokers only with it.
-        case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
+        case .queues where vhost == nil && broker.counting != .off && broker.capabilities.has(.countsQueuesOverAPI):
             .counts(vhost: nil)
         case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
         // Skip the separate list of settings, because the complete list of queues already contains them.
@@ -276,10 +277,10 @@ struct Survey: Sendable {
 
     /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
     mutating func recordBroker(_ broker: EndpointCapabilities, at now: Duration) {
-        let newTraits = BrokerTraits(broker)
-        guard newTraits != traits else { return }
-        traits = newTraits
-        record(.broker(newTraits), at: now)
+        let newProfile = BrokerProfile(broker)
+        guard newProfile != profile else { return }
+        profile = newProfile
+        record(.broker(newProfile), at: now)
     }
 
     /// Passes the state of the connection and of the nodes to the diagnosis, if they have changed.

@@ -76,7 +76,7 @@ struct MirroredDrill {
         let broker = try await bench.askManagementAPI { endpoint throws(EndpointError) in
             try await endpoint.capabilities()
         }
-        guard broker?.mirrorsQueues == true else {
+        guard broker?.has(.mirroredQueues) == true else {
             throw DrillError.skipped("\(broker?.productTitle ?? "this broker") has no mirrored queues")
         }
     }

@@ -9,6 +9,11 @@ package struct EndpointCapabilities: Hashable, Sendable {
         /// Another product, by the name that it reports.
         case other(String)
 
+        /// The inverse of ``name``.
+        package init(name: String) {
+            self = [Product.rabbitMQ, .lavinMQ, .warren].first { $0.name == name } ?? .other(name)
+        }
+
         package var name: String {
             switch self {
             case .rabbitMQ: "RabbitMQ"
@@ -19,9 +24,11 @@ package struct EndpointCapabilities: Hashable, Sendable {
         }
     }
 
-    package var product: Product
+    package var product: Product { didSet { traits = BrokerTraits(product, version: version) } }
     /// The product's version, such as "3.10.8"; empty if the broker does not report it.
-    package var version: String
+    package var version: String { didSet { traits = BrokerTraits(product, version: version) } }
+    /// How this product behaves in this version.
+    package private(set) var traits: BrokerTraits
     /// True for the engine in this process. Its requests are cheap, so it is polled every second without backing off.
     package var isEmbedded: Bool
     /// How often the broker updates its statistics. Polling more often shows nothing new.
@@ -51,6 +58,9 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// broker, which allows everything.
     package var user: EndpointUser?
 
+    /// The product and its version for display: "RabbitMQ 4.3.6".
+    package var productTitle: String { version.isEmpty ? product.name : "\(product.name) \(version)" }
+
     /// RabbitMQ's maximum page size (`pagination` in its HTTP API help).
     package static let largestPage = 500
 
@@ -70,6 +80,7 @@ package struct EndpointCapabilities: Hashable, Sendable {
     ) {
         self.product = product
         self.version = version
+        traits = BrokerTraits(product, version: version)
         self.isEmbedded = isEmbedded
         self.statisticsInterval = statisticsInterval
         self.maximumPageSize = maximumPageSize

@@ -9,7 +9,7 @@ package enum PolicyTable: Sendable {
     case rabbitMQ4
 
     /// The table that a broker follows.
-    package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
+    package init(_ broker: EndpointCapabilities) { self = broker.has(.revisedPolicyTable) ? .rabbitMQ4 : .rabbitMQ3 }
 
     /// Whether queues of this type do not support a policy setting. An unknown setting counts as supported.
     package func type(_ type: QueueType, lacks setting: String) -> Bool {

@@ -8,7 +8,7 @@ package struct Overview: Hashable, Sendable, Codable {
     /// The node that answered.
     package var node: String?
     package var clusterName: String?
-    /// The product's name. Both RabbitMQ and Warren report "RabbitMQ"; LavinMQ reports none.
+    /// The product's name. Warren reports "RabbitMQ", and a RabbitMQ can be given any name.
     package var productName: String?
     package var productVersion: String?
     /// The RabbitMQ version; for other products the one they claim to be compatible with.

@@ -184,9 +184,9 @@ package struct ConversionPlan: Sendable {
         // A dead letter keeps its count of failed deliveries, so RabbitMQ 4's default delivery limit would drop it the
         // first time it is requeued. The limit is therefore lifted for a dead-letter queue, by a policy if the user may
         // set one. Otherwise it takes a queue argument, which has to be added to every client's declaration.
-        let liftsDeliveryLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
+        let liftsDeliveryLimit = broker.has(.defaultDeliveryLimitNowOrLater) && topology.isDeadLetterQueue(name)
         let maySetPolicy = broker.user?.has(.policymaker) != false
-        if liftsDeliveryLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
+        if liftsDeliveryLimit, !maySetPolicy { record.deliveryLimit = QueueRules.unreachableDeliveryLimit }
         let policySentence = try planPolicy(
             of: queue, policies, index, liftsDeliveryLimit: liftsDeliveryLimit && maySetPolicy, on: broker)
         let policiesAfterConversion = policies + [record.policy].compactMap { $0 }
@@ -284,7 +284,7 @@ package struct ConversionPlan: Sendable {
         let matchesApartFromDeliveryLimit = wantedSettings == Self.queueSettings(quorumPolicy)
         let isAlreadyUnlimited = wantedSettings["delivery-limit"] == -1
         if liftsDeliveryLimit, !isAlreadyUnlimited {
-            wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
+            wantedSettings["delivery-limit"] = .integer(QueueRules.unreachableDeliveryLimit)
         }
         let needsNewPolicy = wantedSettings != Self.queueSettings(quorumPolicy)
         guard needsNewPolicy else {
@@ -373,8 +373,9 @@ package struct ConversionPlan: Sendable {
         quorumQueue.type = .quorum
         quorumQueue.arguments = record.quorum.arguments
         let definition = policies.choice(for: quorumQueue).definition
-        let oldRules = QueueRules(queue)
-        let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
+        let oldRules = QueueRules(queue, on: broker.traits)
+        let newRules = QueueRules(
+            type: .quorum, arguments: quorumQueue.arguments, policy: definition, on: broker.traits)
         quorumQueue.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(quorumQueue, on: broker).capacity
         try planTemporaryQueue(keepingDeadLetterSettingsOf: oldRules)
@@ -389,7 +390,7 @@ package struct ConversionPlan: Sendable {
     /// dead-lettered as before. Another argument stores the ``Record``, from which a later run can resume.
     private mutating func planTemporaryQueue(keepingDeadLetterSettingsOf oldRules: QueueRules) throws(EndpointError) {
         temporary = QueueSettings(
-            type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
+            type: .quorum, arguments: ["x-delivery-limit": .integer(QueueRules.unreachableDeliveryLimit)])
         if let exchange = oldRules.deadLetterExchange {
             temporary.arguments["x-dead-letter-exchange"] = .string(exchange)
             temporary.arguments["x-dead-letter-routing-key"] = oldRules.deadLetterKey.map(JSONValue.string)
@@ -405,7 +406,7 @@ package struct ConversionPlan: Sendable {
     private mutating func warnOfChangedBehaviour(
         from oldRules: QueueRules, to newRules: QueueRules, on broker: EndpointCapabilities
     ) {
-        if broker.isRabbitMQ4 {
+        if broker.has(.quorumPriorities) {
             warnings.append(
                 "A quorum queue always has priorities, of its own kind: messages with different priorities change their order."
             )
@@ -422,7 +423,7 @@ package struct ConversionPlan: Sendable {
         if oldRules.overflow == "reject-publish-dlx" {
             warnings.append("When it is full, it still refuses messages, but no longer dead-letters them.")
         }
-        if let limit = newRules.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
+        if let limit = newRules.deliveryLimit {
             let fate = newRules.deadLetterExchange == nil ? "dropped" : "dead-lettered"
             warnings.append("A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
         }
@@ -450,7 +451,8 @@ package struct ConversionPlan: Sendable {
         for queue: QueueInfo, becoming quorumQueue: QueueInfo, policySentence: String?, on broker: EndpointCapabilities
     ) -> [String] {
         let definition = quorumQueue.effectivePolicyDefinition ?? [:]
-        let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
+        let newRules = QueueRules(
+            type: .quorum, arguments: quorumQueue.arguments, policy: definition, on: broker.traits)
         // The effective value of each setting that an argument (without its `x-`) or the policy mentions.
         let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map {
             String($0.dropFirst("x-".count))
@@ -478,7 +480,7 @@ package struct ConversionPlan: Sendable {
         )
         // Always warn about other protocols, because they cannot be ruled out: the publishers have been stopped, and
         // most messages do not show their protocol.
-        if broker.product == .rabbitMQ {
+        if broker.has(.convertsOtherProtocols) {
             sentences.append(
                 "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
                     + "their subject or expiry time.")

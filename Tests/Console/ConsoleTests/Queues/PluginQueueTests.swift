@@ -101,7 +101,7 @@ struct PluginQueueTests {
         let (type, arguments, policy, flaw) = Self.flaws[index]
         var queue = waiting("q", type, arguments)
         queue.effectivePolicyDefinition = policy
-        let remarks = texts(SettingsInForce(queue, []).lines).filter { $0.contains("!") }
+        let remarks = texts(SettingsInForce(queue, [], on: .unknown).lines).filter { $0.contains("!") }
         #expect(remarks == (flaw.map { ["  ! no effect: \($0)"] } ?? []))
     }
 
@@ -117,7 +117,7 @@ struct PluginQueueTests {
         var queue = waiting("q")
         queue.policy = "chosen"
         #expect(
-            texts(SettingsInForce(queue, policies).lines) == [
+            texts(SettingsInForce(queue, policies, on: .unknown).lines) == [
                 "policy all matches, but chosen has a higher priority",
                 "! policy retry matches, but none of it applies: a classic queue does not support delivery-limit",
                 "! policy twin matches, but chosen has the same priority and was picked arbitrarily",
@@ -138,7 +138,7 @@ struct PluginQueueTests {
         let policies = [PolicyInfo(vhost: "/", name: "p", pattern: "^(a+)+$", definition: ["max-length": 1])]
         let queue = waiting(String(repeating: "a", count: 30) + "!")
         let words = "p: the pattern '^(a+)+$' reached the limit of matching on '\(queue.name)'"
-        #expect(texts(SettingsInForce(queue, policies).lines) == ["! policy " + words])
+        #expect(texts(SettingsInForce(queue, policies, on: .unknown).lines) == ["! policy " + words])
         let monitor = Fixture.monitor {
             $0.policies = Sample(value: policies)
             $0.everyQueue = Sample(value: Page(whole: [queue]))

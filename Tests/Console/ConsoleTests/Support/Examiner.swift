@@ -15,7 +15,7 @@ struct Examiner {
     mutating func examine(_ monitor: inout MonitorState) {
         monitor.takeNodeStates()
         let now = monitor.time / .seconds(1)
-        if let broker = monitor.capabilities { diagnosis.record(.broker(BrokerTraits(broker)), at: now) }
+        if let broker = monitor.capabilities { diagnosis.record(.broker(BrokerProfile(broker)), at: now) }
         diagnosis.record(.contact(failure: monitor.status.error?.message), at: now)
         for time in examinedAt == nil ? Array(stride(from: now - 240, through: now, by: 10)) : [now] {
             for reading in readings(monitor, at: time, ago: now - time) { diagnosis.record(reading, at: time) }

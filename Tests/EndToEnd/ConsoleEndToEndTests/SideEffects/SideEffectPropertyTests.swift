@@ -253,7 +253,7 @@ private struct TopologyRun {
         }
         // With statistics the list may still have the policy from before the last step.
         let refusing = try await endpoint.everyQueue(vhost: topology.vhost).filter { [expected] in
-            let rules = QueueRules($0)
+            let rules = QueueRules($0, on: .unknown)
             return reached.contains($0.name) && rules.refusesWhenFull
                 && expected.queues[$0.name]?.ready ?? 0 >= rules.maxLength ?? .max
 

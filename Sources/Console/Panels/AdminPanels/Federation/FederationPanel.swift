@@ -53,7 +53,7 @@ extension [FederationLink] {
 extension Precondition {
     /// Requires the `monitoring` tag on RabbitMQ. LavinMQ shows its federation links to every user.
     fileprivate static let seesLinks = Precondition.endpoint { endpoint, state in
-        endpoint.product == .rabbitMQ ? Precondition.tag(.monitoring).refusal(state) : nil
+        endpoint.has(.monitoringSeesForwarders) ? Precondition.tag(.monitoring).refusal(state) : nil
     }
 }
 

@@ -141,7 +141,7 @@ extension Form {
     /// The fields that name a new parameter.
     private static func identityFields(_ state: any PanelContext) -> [Field] {
         let pluginComponents = ["shovel", "federation-upstream", "federation-upstream-set"]
-        let lacksPlugins = state.monitor.capabilities?.product == .warren
+        let lacksPlugins = state.monitor.capabilities?.has(.fixedFeatures) == true
         let components =
             [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
             + (lacksPlugins ? [] : pluginComponents)

@@ -59,7 +59,7 @@ extension Action {
 
 extension Precondition {
     fileprivate static let topicPermissions = Precondition.endpoint { endpoint, _ in
-        endpoint.hasTopicPermissions ? nil : "\(endpoint.productTitle) does not support topic permissions"
+        endpoint.has(.topicPermissions) ? nil : "\(endpoint.productTitle) does not support topic permissions"
     }
 
     fileprivate static let cellWithPermission = Precondition { state in

@@ -38,7 +38,7 @@ extension Inspecting {
     /// - Throws: `EndpointError.refused` if the broker supports neither shovels nor federation.
     func forwarding() async throws(EndpointError) -> any Forwarding {
         let capabilities = try await capabilities()
-        if capabilities.forwardsMessages, let endpoint = self as? any Forwarding { return endpoint }
+        if capabilities.has(.forwarders), let endpoint = self as? any Forwarding { return endpoint }
         throw .refused("the request", reason: capabilities.noForwarding)
     }
 }
@@ -49,13 +49,13 @@ extension EndpointCapabilities {
 
 extension Precondition {
     static let forwarding = Precondition.feature { endpoint in
-        endpoint.forwardsMessages ? nil : endpoint.noForwarding
+        endpoint.has(.forwarders) ? nil : endpoint.noForwarding
     }
 
     /// In RabbitMQ 4.3, restarting a shovel or a link requires the `policymaker` tag.
     static let restarting = Precondition.endpoint { endpoint, state in
-        endpoint.product == .lavinMQ
-            ? "LavinMQ cannot restart it on request; it reconnects automatically"
+        !endpoint.has(.restartableForwarders)
+            ? "\(endpoint.product.name) cannot restart it on request; it reconnects automatically"
             : Precondition.tag(.policymaker).refusal(state)
     }
 

@@ -163,7 +163,7 @@ extension Form {
     /// The form to add a user, or to edit an existing one. It asks for confirmation if the change would lock this
     /// console out.
     package static func user(_ existingUser: ListedUser?, _ state: any PanelContext) -> Form {
-        let fields = userFields(existingUser, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
+        let fields = userFields(existingUser, hasLimits: state.monitor.capabilities?.has(.userLimits) != false)
         let takenNames = state.monitor[.users].value?.map(\.name) ?? []
         let (title, verb) = existingUser.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
         guard let existingUser, existingUser.name.exact == state.login.exact else {

@@ -29,7 +29,7 @@ package struct UsersPanel: ListPanel {
         detail.add("tags", user.tags.isEmpty ? "none" : user.tags.joined(separator: " "))
         detail.add("management", user.managementWords)
         detail.add("password", user.hasPassword ? "set" : "none: password login is disabled")
-        if state.monitor.capabilities?.hasUserLimits != false {
+        if state.monitor.capabilities?.has(.userLimits) != false {
             detail.add(limits: user.limits, named: ListedUser.limitNames)
         }
         detail.head("PERMISSIONS \(user.permissions.count)")

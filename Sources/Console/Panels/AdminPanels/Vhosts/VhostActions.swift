@@ -141,7 +141,7 @@ extension Form {
         let broker = state.monitor.capabilities
         let takenNames = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
         let isNew = existingVhost == nil
-        let canEditMetadata = isNew || broker?.changesVhostDescriptions != false
+        let canEditMetadata = isNew || broker?.has(.editableVhosts) != false
         var fields: [Field] = isNew ? [.text(.name)] : []
         if canEditMetadata {
             fields.append(.text(.description, existingVhost?.info.description ?? ""))
@@ -151,7 +151,7 @@ extension Form {
         let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
         // The choices of the queue type field that name a type. Any other, such as "broker's default", sets no type.
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
-        if let broker, broker.hasDefaultQueueType {
+        if let broker, broker.has(.defaultQueueType) {
             fields.append(queueTypeField(current: existingVhost?.info.defaultQueueType, broker))
         }
         return Form(

@@ -20,7 +20,7 @@ extension DetailTarget {
     /// The request for a connection's AMQP 1.0 sessions; nil if it has none, or the broker does not list them.
     static func sessions(of ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
-        guard connection?.hasSessions == true, state.monitor.capabilities?.listsSessions == true else { return nil }
+        guard connection?.hasSessions == true, state.monitor.capabilities?.has(.sessions) == true else { return nil }
         return .sessions(ref.id.name)
     }
 }
@@ -36,7 +36,7 @@ private struct SessionLines {
         vhost = connection.vhost
         addressWidth = min(56, max(12, state.panelSize.columns / 2 - 10))
         let detail = state.monitor.detail.value.flatMap { $0.target == .sessions(connection.name) ? $0 : nil }
-        if let endpoint = state.monitor.capabilities, !endpoint.listsSessions {
+        if let endpoint = state.monitor.capabilities, !endpoint.has(.sessions) {
             showNote("\(endpoint.productTitle) does not list them; RabbitMQ 4.1 and later do")
         } else if let error = state.monitor.detail.error {
             showNote(error.message, .critical)

@@ -109,7 +109,7 @@ package enum NodeRows {
             var node = listedNode
             // Only RabbitMQ's nodes can differ in version. Warren's nodes share a process, and LavinMQ lists only the
             // node that answers, so they get the endpoint's version.
-            if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
+            if monitor.capabilities?.has(.independentNodes) != true { node.version = monitor.capabilities?.version }
             var row = row(node, context)
             row.item.stop = StopAnswer(node.name, monitor)
             return row

@@ -38,7 +38,7 @@ package struct NodesPanel: ListPanel {
     /// node is skipped, because the request would hang.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let monitor = state.monitor
-        guard monitor.capabilities?.product == .rabbitMQ, !monitor.isRecorded,
+        guard monitor.capabilities?.has(.independentNodes) == true, !monitor.isRecorded,
             monitor.cluster[ref.id.name]?.isAway != true
         else { return nil }
         return .node(ref.id.name)

@@ -24,7 +24,7 @@ struct ConfirmSummary: Sendable {
     /// are off.
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
-        if monitor.capabilities?.product != .lavinMQ { waiting = 0 }
+        if monitor.capabilities?.has(.countsConfirmFrames) != true { waiting = 0 }
         overdueChannelCount = monitor.problems.open.count { $0.kind == .unconfirmed }
         for channel in page.items {
             if channel.confirm == true {
@@ -73,6 +73,6 @@ extension MonitorState {
     func rate(_ counter: (MessageStats) -> Measured?) -> Double? {
         guard let stats = overview.value?.messageStats, noRatesReason == nil else { return nil }
         if let measured = counter(stats) { return measured.rate }
-        return capabilities?.product == .rabbitMQ ? 0 : nil
+        return capabilities?.has(.omitsZeroCounters) == true ? 0 : nil
     }
 }

@@ -168,7 +168,7 @@ extension Form {
         }
         let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
         if definition.isEmpty { throw Problem(.definition, "a setting is required, such as max-length=1000") }
-        if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
+        if let endpoint, !endpoint.has(.mirroredQueues), definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
             throw Problem(.definition, "\(endpoint.productTitle) does not mirror queues: use quorum queues instead")
         }
         return PolicyInfo(

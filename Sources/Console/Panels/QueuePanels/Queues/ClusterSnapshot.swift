@@ -54,7 +54,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
     ///   (`rabbit_mirror_queue_misc:transfer_leadership`).
     static func readLeaders(_ endpoint: any Inspecting) async throws(EndpointError) -> ClusterSnapshot {
         let broker = try await endpoint.capabilities()
-        if broker.product == .rabbitMQ, broker.mirrorsQueues {
+        if broker.has(.spreadingDropsMirrors) {
             let policies = try await endpoint.policies(vhost: nil) + endpoint.operatorPolicies(vhost: nil)
             if policies.contains(where: { $0.definition["ha-mode"] != nil }) {
                 throw .notBegun(

@@ -28,7 +28,7 @@ enum LinkConsumers {
     /// Extends `target`, the request for a queue's detail, so that it also fetches the queue's AMQP 1.0 links. Returns
     /// `target` unchanged if the queue has no links, or the broker cannot list them.
     static func request(_ target: DetailTarget, _ id: QueueID, _ monitor: MonitorState) -> DetailTarget {
-        guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.listsSessions == true,
+        guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.has(.sessions) == true,
             let consumers = queue.consumerDetails, consumers.contains(where: \.isLink)
         else { return target }
         return .withLinks(target, of: id)

@@ -15,7 +15,7 @@ private struct NewQueue {
     /// Reads the fields of the form. If `declaresClassicType` is false, a classic queue is declared without a type.
     ///
     /// - Throws: A problem only for values that RabbitMQ would refuse.
-    init(_ fields: [Form.Field], declaresClassicType: Bool, isRabbitMQ: Bool) throws(Form.Problem) {
+    init(_ fields: [Form.Field], declaresClassicType: Bool, on broker: BrokerTraits) throws(Form.Problem) {
         id = QueueID(vhost: fields[.vhost].text, name: fields[.name].text)
         try Form.check(name: id.name, field: .name, what: "a queue")
         if id.vhost.isEmpty { throw Form.Problem(.vhost, "a vhost is required; the default one is \"/\"") }
@@ -32,8 +32,8 @@ private struct NewQueue {
             // Lift the dead-letter queue's delivery limit. A dead letter keeps its delivery count, so RabbitMQ 4's
             // default limit would drop it the first time that it is browsed.
             var deadLetterQueueArguments: [String: JSONValue] = [:]
-            if type == .quorum, isRabbitMQ {
-                deadLetterQueueArguments["x-delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
+            if type == .quorum, broker.has(.defaultDeliveryLimitNowOrLater) {
+                deadLetterQueueArguments["x-delivery-limit"] = .integer(QueueRules.unreachableDeliveryLimit)
             }
             deadLetters = (
                 QueueID(vhost: id.vhost, name: name),
@@ -147,12 +147,14 @@ extension Form {
         // refuse their declaration (406) if the queue was created with one. But if the vhost has a default queue type,
         // RabbitMQ applies it to a declaration without a type, so "classic" must be explicit. In RabbitMQ 4 every vhost
         // has a default type, even if the broker does not report it.
-        let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
+        let broker = endpoint?.traits ?? .unknown
         let vhostsWithDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
             try NewQueue(
-                fields, declaresClassicType: isRabbitMQ4 || vhostsWithDefaultType.contains(name: fields[.vhost].text),
-                isRabbitMQ: endpoint?.product == .rabbitMQ)
+                fields,
+                declaresClassicType: broker.has(.alwaysHasDefaultQueueType)
+                    || vhostsWithDefaultType.contains(name: fields[.vhost].text),
+                on: broker)
         }
         return Form(
             "Declare a queue", verb: "Declare",

@@ -14,7 +14,7 @@ struct QueueMessages {
     /// queue's summary come first.
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
-        if queue.type == .quorum, endpoint?.product != .lavinMQ {
+        if queue.type == .quorum, endpoint?.has(.quorumQueues) != false {
             add("delivery limit", Self.deliveryLimitText(queue, endpoint))
             if let retry = queue.delayedRetry { add("delayed retry", Self.delayedRetryText(retry)) }
         }
@@ -46,9 +46,7 @@ struct QueueMessages {
     }
 
     private static func deliveryLimitText(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
-        // An unknown broker is treated as Warren, so that no RabbitMQ release's default limit is assumed.
-        let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
-        guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
+        guard let limit = QueueRules(queue, on: endpoint?.traits ?? .unknown).deliveryLimit else {
             return "none: a message may return forever"
         }
         let fate = queue.deadLetterExchange == nil ? "dropped" : "dead-lettered"
@@ -114,14 +112,14 @@ extension QueueInfo {
         return count > Self.deadLetterPrefetch || isLengthConstant
     }
 
-    var deadLetterExchange: String? { QueueRules(self).deadLetterExchange }
+    var deadLetterExchange: String? { QueueRules(self, on: .unknown).deadLetterExchange }
 
     /// Where the dead letters go, as text for the user.
     var deadLetterTarget: String {
         guard let exchange = deadLetterExchange else { return "its dead-letter exchange" }
         guard exchange.isEmpty else { return "exchange \(exchange)" }
         // The default exchange routes to the queue that the routing key names.
-        return QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange"
+        return QueueRules(self, on: .unknown).deadLetterKey.map { "queue \($0)" } ?? "the default exchange"
     }
 
     /// How many of the queue's members are down; nil if it is not replicated, or the broker does not say.

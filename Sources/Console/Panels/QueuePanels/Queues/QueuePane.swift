@@ -87,7 +87,10 @@ package enum QueuePane: String, CaseIterable, Sendable {
     }
 
     private static func settingsLines(_ state: any PanelContext) -> [ObjectDetail.Line]? {
-        state.targetRow.map { SettingsInForce($0.queue, detail(state)?.policies ?? []).lines }
+        state.targetRow.map {
+            SettingsInForce($0.queue, detail(state)?.policies ?? [], on: state.monitor.capabilities?.traits ?? .unknown)
+                .lines
+        }
     }
 
     private static func bindings(_ state: any PanelContext) -> [BindingInfo]? { detail(state)?.incoming }

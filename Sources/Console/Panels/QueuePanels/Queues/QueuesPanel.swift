@@ -62,7 +62,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     /// The extra data that a queue's detail needs. It includes the members' Raft state for a quorum queue, if the
     /// broker has the API for replicas, and the AMQP 1.0 links if the queue has any.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
-        let readsReplicas = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == .quorum
+        let readsReplicas = state.monitor.capabilities?.has(.memberChanges) == true && state.knownQueue?.type == .quorum
         return LinkConsumers.request(readsReplicas ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
     }
 

@@ -13,7 +13,7 @@ extension Action {
 
 extension Precondition {
     fileprivate static let leaderSpreading = Precondition.endpoint { endpoint, _ in
-        endpoint.spreadsLeaders ? nil : "\(endpoint.productTitle) has no quorum queues"
+        endpoint.has(.spreadsLeaders) ? nil : "\(endpoint.productTitle) has no quorum queues"
     }
 }
 

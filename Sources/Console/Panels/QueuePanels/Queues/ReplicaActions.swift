@@ -66,17 +66,17 @@ extension Action {
 
 extension Precondition {
     fileprivate static let memberChanges = Precondition.endpoint { endpoint, _ in
-        if endpoint.changesReplicas { return nil }
-        return endpoint.product == .rabbitMQ
+        if endpoint.has(.memberChanges) { return nil }
+        return endpoint.has(.rabbitMQTools)
             ? "\(endpoint.productTitle) changes members with rabbitmq-queues grow and shrink; "
                 + "the console requires 3.13 or later"
             : "\(endpoint.productTitle) has no quorum queues"
     }
 
     fileprivate static let leaderMoves = Precondition.endpoint { endpoint, state in
-        if endpoint.movesLeaders { return nil }
+        if endpoint.has(.movesLeaders) { return nil }
         let title = endpoint.productTitle
-        return endpoint.spreadsLeaders
+        return endpoint.has(.spreadsLeaders)
             ? "\(title) cannot move one leader over HTTP; \(state.keyName(of: .rebalance)) in Nodes spreads them all"
             : "\(title) has no quorum queues"
     }

@@ -44,7 +44,7 @@ extension RowDescription {
     /// Why messages wait although nothing is wrong; nil if there is no such reason.
     private static func harmlessReasonForBacklog(_ row: QueueRow) -> String? {
         let queue = row.queue
-        let rules = QueueRules(row.queue)
+        let rules = QueueRules(row.queue, on: .unknown)
         switch row.purpose {
         case .delay:
             let time = rules.messageTTL.map { Figures.age(.milliseconds($0)) } ?? "until they expire"

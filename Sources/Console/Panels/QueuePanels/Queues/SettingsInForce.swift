@@ -19,8 +19,9 @@ struct SettingsInForce {
     }
 
     /// `policies` are those of the queue's vhost; empty if they have not been loaded.
-    init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
-        let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
+    init(_ queue: QueueInfo, _ policies: [PolicyInfo], on broker: BrokerTraits) {
+        let rules = QueueRules(queue, on: broker)
+        let entries = Self.arguments(of: queue, rules) + Self.policySettings(of: queue, rules, policies)
         addTable(of: entries)
         if queue.effectivePolicyDefinition == nil, !Self.policyNames(of: queue).isEmpty {
             lines.append(
@@ -70,11 +71,11 @@ struct SettingsInForce {
 
     /// An entry for each of the queue's arguments. A known setting without the "x-" prefix is flagged, because it has
     /// no effect under that name.
-    private static func arguments(of queue: QueueInfo) -> [Entry] {
+    private static func arguments(of queue: QueueInfo, _ rules: QueueRules) -> [Entry] {
         queue.arguments.sorted { $0.key < $1.key }.map { name, value in
             var entry = Entry(name: name, value: value, origin: "argument")
             if name.hasPrefix("x-") {
-                entry.flaw = flaw(of: String(name.dropFirst(2)), value, from: .argument, queue)
+                entry.flaw = flaw(of: String(name.dropFirst(2)), value, from: .argument, queue, rules)
             } else if isKnownSetting(name) {
                 entry.flaw = "the argument is called x-\(name)"
             }
@@ -89,7 +90,7 @@ struct SettingsInForce {
 
     /// An entry for each setting that the queue gets from its policy or its operator policy. The entry names the one
     /// that supplies the value, or both if that is not known.
-    private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
+    private static func policySettings(of queue: QueueInfo, _ rules: QueueRules, _ policies: [PolicyInfo]) -> [Entry] {
         let regularPolicy = policies.first { !$0.isOperator && $0.applies(to: queue) }
         let operatorPolicy = policies.first { $0.isOperator && $0.applies(to: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
@@ -105,15 +106,15 @@ struct SettingsInForce {
                 origin = "policy \(regularPolicy.name)"
             }
             return Entry(
-                name: name, value: value, origin: origin, ref: ref, flaw: flaw(of: name, value, from: .policy, queue))
+                name: name, value: value, origin: origin, ref: ref,
+                flaw: flaw(of: name, value, from: .policy, queue, rules))
         }
     }
 
     /// Why the value of a setting has no effect on a queue; nil if it is in effect.
     private static func flaw(
-        of setting: String, _ value: JSONValue, from source: QueueRules.Source, _ queue: QueueInfo
+        of setting: String, _ value: JSONValue, from source: QueueRules.Source, _ queue: QueueInfo, _ rules: QueueRules
     ) -> String? {
-        let rules = QueueRules(queue)
         // The table of unsupported settings is RabbitMQ's, so skip it for LavinMQ, whose queues have no type.
         if let type = queue.type, PolicyTable.rabbitMQ4.type(type, lacks: setting) {
             return "a \(type) queue ignores it"
@@ -126,9 +127,8 @@ struct SettingsInForce {
         case "alternate-exchange": return "it only applies to exchanges"
         // At-least-once dead-lettering needs an overflow setting even without a length limit.
         case "overflow" where !rules.limitsLength && !rules.wantsAtLeastOnce: return "the queue has no length limit"
-        // A quorum queue treats this value as drop-head.
         case "overflow" where value == "reject-publish-dlx" && !rules.refusesWhenFull:
-            return "a quorum queue drops its oldest messages instead"
+            return "a \(rules.type) queue drops its oldest messages instead"
         case "dead-letter-routing-key", "dead-letter-strategy":
             if rules.deadLetterExchange == nil { return "the queue has no dead-letter exchange" }
             let lacksRejectPublish =

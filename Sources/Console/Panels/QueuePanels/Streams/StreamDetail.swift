@@ -27,7 +27,7 @@ extension ObjectDetail {
         let otherConsumers = stream.readers == nil ? consumers : consumers?.filter { $0.channelDetails?.name != nil }
         addReaders(stream.readers, others: otherConsumers)
         if let publishers = stream.publishers { addPublishers(publishers) }
-        if stream.readers == nil, state.monitor.capabilities?.product == .rabbitMQ {
+        if stream.readers == nil, state.monitor.capabilities?.has(.streamClients) == true {
             lines.append(.row("Reader offsets require the rabbitmq_stream_management plugin.", .dim, nil))
         }
         add(arguments: queue.arguments, "ARGUMENTS")

@@ -140,10 +140,7 @@ struct RejectedMessages: Sendable {
     /// reached it; otherwise nil.
     private static func reachedDeliveryLimit(of queue: QueueFacts, rejecting rate: Double) -> Int? {
         let facts = queue.facts
-        guard queue.record.type == .quorum,
-            let limit = queue.record.info?.deliveryLimit ?? queue.rules.deliveryLimit(on: facts.observed.capabilities),
-            limit > 0
-        else { return nil }
+        guard let limit = queue.rules.deliveryLimit, limit > 0 else { return nil }
         let redeliveryRate = queue.history.map(\.redelivered).rate(over: facts.periods.trend)
         let rateIfAllReachedLimit = rate * Double(limit)
         return redeliveryRate >= rateIfAllReachedLimit / 2 ? limit : nil

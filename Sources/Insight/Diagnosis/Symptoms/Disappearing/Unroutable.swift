@@ -201,7 +201,7 @@ struct Unroutable: ProblemRule {
         _ dropped: Timeline<Int>, among exchanges: [Exchange], _ facts: Facts
     ) -> Bool {
         // Only RabbitMQ's totals can be compared. For other brokers, a vhost's total starts at Warren's first reading.
-        guard facts.observed.broker?.isRabbitMQ == true else { return false }
+        guard facts.observed.traits.has(.vhostCounters) else { return false }
         let optionalExchanges = exchanges.filter { isOptional($0.info, facts) }
         // The count of an exchange that routes messages to several queues can be negative.
         let intendedDrops = optionalExchanges.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }

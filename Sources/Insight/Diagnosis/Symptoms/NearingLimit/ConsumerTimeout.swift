@@ -105,9 +105,7 @@ struct ConsumerTimeout: ProblemRule {
 extension QueueFacts {
     /// The consumer's acknowledgement timeout; nil if it has none, or if the broker does not report it.
     func timeout(of consumer: Consumer) -> Seconds? {
-        // Since RabbitMQ 4.3, a classic queue ignores the timeout that the API still shows for its consumers.
-        let broker = facts.observed.capabilities
-        if broker.product == .rabbitMQ, broker.isAtLeast(4, 3), record.type == .classic { return nil }
+        if facts.observed.traits.has(.classicIgnoresConsumerTimeout), record.type == .classic { return nil }
         let milliseconds = consumer.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
         return milliseconds.flatMap { $0 > 0 ? Seconds(milliseconds: $0) : nil }
     }

@@ -64,7 +64,7 @@ struct ConfirmsBox: BoxView {
         // for a counter that RabbitMQ has left out.
         let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
         // LavinMQ counts confirm frames, and one frame may confirm many publishes.
-        let countsFrames = state.monitor.capabilities?.product == .lavinMQ
+        let countsFrames = state.monitor.capabilities?.has(.countsConfirmFrames) == true
         let isNarrow = canvas.size.columns < 30
         let confirmsName = isNarrow ? "rate" : "confirmed"
         let name = countsFrames ? "ack frames" : confirmsName

@@ -1,34 +1,15 @@
-/// A release series of RabbitMQ, such as 4.2.
-package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible {
-    private let major: Int
-    private let minor: Int
+package import WarrenManagementModel
 
-    private init(_ major: Int, _ minor: Int) {
-        self.major = major
-        self.minor = minor
-    }
-
-    /// Reads "4.2" or "4.2.5"; nil for any other text.
-    package init?(_ version: String) {
-        let parts = version.split(separator: ".")
-        guard parts.count >= 2, let major = Int(parts[0]), let minor = Int(parts[1]) else { return nil }
-        self.init(major, minor)
-    }
-
-    package var description: String { "\(major).\(minor)" }
-
-    package static func < (left: Release, right: Release) -> Bool {
-        (left.major, left.minor) < (right.major, right.minor)
-    }
-
+/// The upgrades between RabbitMQ's release series.
+extension Version {
     /// The RabbitMQ release that Warren's embedded broker behaves like.
-    static let ofWarren = Release(3, 10)
+    static let ofWarren = Version(3, 10)
 
     /// The requirements that a cluster must meet before it is upgraded to a release.
     struct Demands {
-        let release: Release
+        let release: Version
         /// The oldest release that can be upgraded directly to `release`.
-        let oldestSource: Release
+        let oldestSource: Version
         /// The feature flags that are required from this release on.
         var flags: Set<String> = []
         /// The rules that come into force with this release.
@@ -42,24 +23,24 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     /// required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5, or listed as required in
     /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/manualChecks`` is from the release notes, and each rule
     /// names its own source.
-    static let table = [
+    static let upgradeTable = [
         Demands(
-            release: Release(3, 11), oldestSource: Release(3, 10),
+            release: Version(3, 11), oldestSource: Version(3, 10),
             flags: [
                 "implicit_default_bindings", "maintenance_mode_status", "quorum_queue", "user_limits",
                 "virtual_host_metadata",
             ]),
         Demands(
-            release: Release(3, 12), oldestSource: Release(3, 11),
+            release: Version(3, 12), oldestSource: Version(3, 11),
             flags: [
                 "classic_mirrored_queue_version", "classic_queue_type_delivery_support", "direct_exchange_routing_v2",
                 "drop_unroutable_metric", "empty_basic_get_metric", "feature_flags_v2", "listener_records_in_ets",
                 "stream_queue",
                 "stream_single_active_consumer", "tracking_records_in_ets",
             ], rules: [.oldPatch]),
-        Demands(release: Release(3, 13), oldestSource: Release(3, 12)),
+        Demands(release: Version(3, 13), oldestSource: Version(3, 12)),
         Demands(
-            release: Release(4, 0), oldestSource: Release(3, 13),
+            release: Version(4, 0), oldestSource: Version(3, 13),
             flags: [
                 "delete_ra_cluster_mqtt_node", "message_containers", "mqtt_v5", "rabbit_mqtt_qos0_queue",
                 "restart_streams",
@@ -70,14 +51,14 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
                 "Set max_message_size if any message is larger than 16 MiB, the new default.",
                 "Check applications that republish messages and count retries in x-death: the broker no longer continues that count.",
             ]),
-        Demands(release: Release(4, 1), oldestSource: Release(3, 13), rules: [.smallFrameMax]),
+        Demands(release: Version(4, 1), oldestSource: Version(3, 13), rules: [.smallFrameMax]),
         Demands(
-            release: Release(4, 2), oldestSource: Release(3, 13),
+            release: Version(4, 2), oldestSource: Version(3, 13),
             manualChecks: [
                 "Check that AMQP 1.0 clients mark their messages as durable; without a header they are now transient."
             ]),
         Demands(
-            release: Release(4, 3), oldestSource: Release(4, 2),
+            release: Version(4, 3), oldestSource: Version(4, 2),
             flags: [
                 "detailed_queues_endpoint", "khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
                 "rabbitmq_4.0.0",
@@ -89,12 +70,12 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     ]
 
     /// The releases that Warren has rules for, the oldest first.
-    package static let targets = table.map(\.release)
+    package static let upgradeTargets = upgradeTable.map(\.release)
 
     /// The releases to install, in order, to get to `goal` in the fewest supported steps. The list stops short of
     /// `goal`, and may be empty, if no supported path leads there.
-    func steps(to goal: Release) -> [Release] {
-        let reachableInOneStep = Self.table.filter { $0.oldestSource <= self && self < $0.release }
+    func steps(to goal: Version) -> [Version] {
+        let reachableInOneStep = Self.upgradeTable.filter { $0.oldestSource <= self && self < $0.release }
         guard let next = reachableInOneStep.last(where: { $0.release <= goal })?.release else { return [] }
         return [next] + next.steps(to: goal)
     }

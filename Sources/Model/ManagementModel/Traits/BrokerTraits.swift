@@ -1,0 +1,52 @@
+/// How one release of one product behaves. Ask it for a ``Trait``, instead of comparing products or versions.
+///
+/// ```swift
+/// BrokerTraits(.rabbitMQ, version: "3.13.7").has(.mirroredQueues)  // true
+/// ```
+package struct BrokerTraits: Hashable, Sendable {
+    private let product: EndpointCapabilities.Product
+    private let version: Version
+
+    package init(_ product: EndpointCapabilities.Product, version: String) {
+        self.product = product
+        self.version = Version(version) ?? .unknown
+    }
+
+    /// For a broker that has not answered yet, and for questions that all brokers answer alike.
+    package static let unknown = BrokerTraits(.other(""), version: "")
+
+    package func has(_ trait: Trait) -> Bool {
+        switch product {
+        case .rabbitMQ: trait.rabbitMQ.contains(version)
+        case .lavinMQ: trait.lavinMQ.contains(version)
+        case .warren: trait.warren.contains(version)
+        case .other: trait.other.contains(version)
+        }
+    }
+}
+
+/// One way in which brokers differ, with the releases of each product that have it. `Trait+Table.swift` lists them.
+package struct Trait: Sendable {
+    /// A range of versions. One that is open at the top includes the releases that are newer than the table.
+    struct Releases: Sendable {
+        private var first = Version.unknown
+        private var end: Version?
+
+        static let all = Releases()
+        static let never = Releases(end: .unknown)
+        static func since(_ major: Int, _ minor: Int) -> Releases { Releases(first: Version(major, minor)) }
+        static func before(_ major: Int, _ minor: Int) -> Releases { all.before(major, minor) }
+        func before(_ major: Int, _ minor: Int) -> Releases { Releases(first: first, end: Version(major, minor)) }
+
+        func contains(_ version: Version) -> Bool {
+            guard version >= first else { return false }
+            return end.map { version < $0 } ?? true
+        }
+    }
+
+    var rabbitMQ = Releases.never
+    var lavinMQ = Releases.never
+    var warren = Releases.never
+    /// What is assumed of an unknown product.
+    var other = Releases.never
+}
