@@ -23,10 +23,9 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
             \(EndpointOptions.defaultAddressHelp) Problems that you have muted in the console are listed as \
             muted, and do not count.
 
-            Exit codes: 1 if a problem reaches the --fail-on level; otherwise 69 or 77 if the queues, the nodes \
-            or their \
-            alarms could not be read (unreachable, not permitted), and 69 if --timeout has run out; \
-            otherwise 0. With --format nagios they are 0 OK, 1 WARNING, 2 CRITICAL and 3 UNKNOWN.
+            Exit codes: 1 if a problem reaches the --fail-on level. Otherwise 77 if missing rights hide the alarms or \
+            some queues, and 69 if failed requests, disabled statistics or --timeout do. \
+            Otherwise 0. With --format nagios they are 0 OK, 1 WARNING, 2 CRITICAL and 3 UNKNOWN.
 
             With --safe-to-stop or --caught-up, it answers that question instead, for all virtual hosts, and exits with 0 only \
             for yes. A no, a wait and an unknown are 1.
@@ -85,7 +84,9 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
             if format == .json {
                 print(try Check.document(endpoint: endpointAddress, error: "\(error)").printableJSON())
             }
-            if format == .prometheus { printLines(PrometheusReport(failureOf: brokerLabel).lines) }
+            if format == .prometheus {
+                printLines(PrometheusReport(failureOf: brokerLabel, vhost: remote.chosenVhost).lines)
+            }
             throw error
         }
         try printReport(of: check, broker: brokerLabel)
@@ -119,13 +120,12 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     /// Throws if the check found a problem at the `--fail-on` level, or could not finish.
     private func failIfNeeded(after check: Check) throws {
         let hasFailingProblem = !check.problems(from: failOn.problemSeverity).isEmpty
-        if hasFailingProblem {
+        if let obstacle = check.obstacle {
             // A problem that was found decides the exit code, even if the check is also incomplete.
-            if let incompleteMessage = check.incompleteMessage { throw Failure(incompleteMessage, .no) }
-            throw ExitCode(ExitStatus.no.rawValue)
+            let status: ExitStatus = obstacle.isAboutRights ? .notPermitted : .unavailable
+            throw Failure(obstacle.message, hasFailingProblem ? .no : status)
         }
-        if let error = check.failure { throw error.failure }
-        if let incompleteMessage = check.incompleteMessage { throw Failure(incompleteMessage, .unavailable) }
+        if hasFailingProblem { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }

@@ -64,6 +64,9 @@ struct EndpointOptions: ParsableArguments {
     /// Whether a remote broker was specified, by its context or by an address.
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
 
+    /// The vhost of `--vhost` or of the context, which is known even if the broker cannot be reached.
+    var chosenVhost: String? { vhost ?? (try? loadContext(environment: ProcessInfo.processInfo.environment))?.vhost }
+
     /// The first given option that applies only to a remote broker; nil if there is none.
     var firstGivenOption: String? {
         let options = [

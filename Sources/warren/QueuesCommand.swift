@@ -52,8 +52,15 @@ struct QueuesCommand: Subcommand {
             }
             let snapshot = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
             let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
+            if snapshot.monitor.vhosts.value?.allSatisfy(\.isClosed) == true {
+                throw Failure("the user has no permission in any vhost, so no queue can be listed", .notPermitted)
+            }
             if let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
-            if !filter.isEmpty, filteredSnapshot.monitor.queues.value?.items.isEmpty == true {
+            if let note = filteredSnapshot.undecidedNote {
+                // With statistics, only new and unavailable queues lack figures, and the rest of the list is of use.
+                if snapshot.monitor.areStatisticsOff { throw Failure(note + "; its statistics are off", .unavailable) }
+                Main.warn(note)
+            } else if !filter.isEmpty, filteredSnapshot.monitor.queues.value?.items.isEmpty == true {
                 Main.warn("no queue matches the filter")
             }
             print(format == .text ? filteredSnapshot.table.joined(separator: "\n") : try filteredSnapshot.json())

@@ -109,12 +109,16 @@ extension RemoteEndpoint {
         guard capabilities.has(.listsClosedVhosts), capabilities.user?.has(.monitoring) == true else {
             return []
         }
-        // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
-        let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
-        let defaultExchanges: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
-        // If the list has more than one page, a missing exchange proves nothing, so no vhost counts as closed.
-        guard defaultExchanges.isWhole else { return [] }
-        return Set(names.map(\.exact)).subtracting(defaultExchanges.items.map(\.vhost.exact))
+        var closedNames = Set(names.map(\.exact))
+        let pageSize = EndpointCapabilities.largestPage
+        for number in 1...(names.count / pageSize + 1) {
+            // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
+            let path = "/api/exchanges?page=\(number)&page_size=\(pageSize)&name=%5E%24&use_regex=true"
+            let page: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
+            closedNames.subtract(page.items.map(\.vhost.exact))
+            if number >= page.pageCount { break }
+        }
+        return closedNames
     }
 
     /// The requested page of a list, or the first page if the list has shrunk and that page no longer exists.

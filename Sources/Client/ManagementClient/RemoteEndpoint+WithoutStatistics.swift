@@ -112,8 +112,9 @@ extension RemoteEndpoint {
     }
 
     /// Lists the nodes that have an alarm (`GET /api/health/checks/alarms`).
+    /// - Throws: `notFound` if the broker has no such check.
     package func alarmedNodes() async throws(EndpointError) -> [NodeInfo] {
-        let alarms = try await alarms() ?? []
+        guard let alarms = try await alarms() else { throw .notFound("the health check for alarms") }
         return Set(alarms.map(\.node)).sorted().map { name in
             var node = NodeInfo(name: name)
             node.setAlarms(from: alarms)

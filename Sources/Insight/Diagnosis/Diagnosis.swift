@@ -49,6 +49,9 @@ package struct Diagnosis: Sendable {
         self.wallClock = wallClock
     }
 
+    /// Whether the consumers must come with each ``DetailRequest/queue(_:)``, because their list is incomplete.
+    package var lacksConsumers: Bool { observations.lacksConsumers }
+
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
     package mutating func record(_ reading: Reading, at now: Seconds) { observations.record(reading, at: now) }
 

@@ -78,8 +78,8 @@ package struct MonitorState: Sendable {
     package var isRecorded = false
     /// What the diagnosis has found, on the whole broker.
     @Indirect package var problems = ProblemLog()
-    /// Why the diagnosis could not read the queues when it last tried.
-    package var surveyError: EndpointError?
+    /// Why the last request failed, for each list that the diagnosis could not read.
+    package var surveyErrors: [Source: EndpointError] = [:]
     /// Past samples for charts.
     @Indirect package var history = History()
 

@@ -14,7 +14,7 @@ package struct Check {
     package let verdict: Verdict
     let monitor: MonitorState
     private let muting: Muting
-    private let vhost: String?
+    let vhost: String?
 
     package init(_ monitor: MonitorState, muting: Muting, vhost: String?) {
         self.monitor = monitor
@@ -102,43 +102,40 @@ package struct Check {
             ? timeText : "\(timeText); still to read: \(unread.map(\.subject).joined(separator: ", "))"
     }
 
-    /// Why the check is incomplete although no request has failed: the broker was too slow for everything to be read in
-    /// time, or it did not report a node's alarms. Nil if the check is complete, or if ``failure`` gives the reason.
-    package var incompleteMessage: String? {
-        let hasOtherCause = monitor.status.error != nil || monitor.cluster.hasHangingLists || monitor.cluster.isDivided
-        guard !hasOtherCause else { return nil }
-        if !Self.unread(in: verdict, monitor).isEmpty {
-            return "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "
-                + "raise --timeout to wait longer"
-        }
-        guard verdict.notChecked.contains(.alarmsUnknown) else { return nil }
-        return "\(monitor.endpoint) does not report the alarms of every node, so they were not checked; "
-            + "this is temporary if a node is starting or overloaded"
+    /// Why a check cannot call the broker healthy, whether or not it has found problems.
+    package struct Obstacle {
+        /// What is missing, and how to get it.
+        package let message: String
+        /// Whether the user lacks a login, a tag or a permission. Otherwise the data is unavailable.
+        package var isAboutRights = false
     }
 
-    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only an
-    /// ``incompleteMessage``.
-    package var failure: EndpointError? {
-        if let error = monitor.status.error { return error }
-        // Vhosts that are closed to the user are a failure only if that leaves nothing to check.
-        for case .closedVhosts(let names) in verdict.notChecked {
-            let areAllVhostsClosed = names.count == monitor.vhosts.value?.count
-            guard vhost != nil || areAllVhostsClosed else { continue }
-            return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
+    /// The verdict's health, which is also unknown if the broker has stopped answering in the last moments.
+    package var health: Verdict.Health { verdict.health == .healthy && obstacle != nil ? .unknown : verdict.health }
+
+    /// Nil if the alarms and the queues were seen.
+    package var obstacle: Obstacle? {
+        if let error = monitor.status.error {
+            return Obstacle(message: error.message, isAboutRights: error.isAboutRights)
         }
-        let failingGap = verdict.notChecked.first { gap in
-            // Data that may still come counts as a failure unless `incompleteMessage` reports it.
-            if gap.isInProgress || gap == .alarmsUnknown { return incompleteMessage == nil }
-            return gap.isEssential
+        guard let gap = verdict.blindSpots.first ?? Self.unread(in: verdict, monitor).first else { return nil }
+        if monitor.cluster.hasHangingLists {
+            return Obstacle(message: EndpointError.timedOut(monitor.endpoint, after: monitor.time).message)
         }
-        guard let gap = failingGap else { return nil }
-        if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
-        return monitor.surveyError ?? monitor.nodes.error
-            ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
+        if gap.isInProgress, gap.advice == nil {
+            return Obstacle(
+                message:
+                    "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); "
+                    + "raise --timeout to wait longer")
+        }
+        var isAboutRights = gap.isAboutRights
+        if case .failed(let source, _) = gap { isAboutRights = monitor.surveyErrors[source]?.isAboutRights == true }
+        let advice = gap.advice.map { "; " + $0 } ?? ""
+        return Obstacle(message: "could not check \(gap.subject): \(gap.reason)\(advice)", isAboutRights: isAboutRights)
     }
 
     /// The unmuted problems whose severity is at least `minSeverity`; empty if that is nil. An unreachable broker is
-    /// left out, because it is reported as a ``failure``.
+    /// left out, because it is reported as an ``obstacle``.
     package func problems(from minSeverity: Problem.Severity?) -> [Verdict.Line] {
         guard let minSeverity else { return [] }
         return (verdict.alarms + verdict.notes).filter {
@@ -148,14 +145,15 @@ package struct Check {
 
     // MARK: Text
 
-    /// One line for each problem and each part that was not checked, and then the counts. Names may contain control
-    /// characters.
+    /// Why the health is unknown, if it is. Then one line for each problem and each part that was not checked, and the
+    /// counts. Names may contain control characters.
     package var lines: [String] {
         let problems =
             (verdict.alarms + verdict.notes).flatMap { lines(of: $0, label: $0.severity.word) }
             + verdict.muted.flatMap { lines(of: $0, label: "muted") }
         let gaps = verdict.notChecked.map { "not checked: \($0.subject) (\($0.reason))" }
-        return problems + gaps + [summaryLine]
+        let reason = health == .unknown ? obstacle.map { "unknown   " + $0.message } : nil
+        return [reason].compactMap { $0 } + problems + gaps + [summaryLine]
     }
 
     /// The line of a problem, followed by an indented line for each of its effects.
@@ -167,11 +165,12 @@ package struct Check {
 
     /// The last line of the output, such as "mq-1: 2 warnings, 1 muted; observed for 10s".
     private var summaryLine: String {
-        let isComplete = verdict.notChecked.isEmpty && incompleteMessage == nil
-        var parts: [String] = []
-        if incompleteMessage != nil { parts.append("incomplete") }
-        parts += verdict.counts().map(\.text)
-        if verdict.alarms.isEmpty { parts.append(isComplete ? "no problems" : "no problem seen") }
+        var parts: [String] =
+            switch health {
+            case .healthy: [verdict.allClearText]
+            case .problems: (obstacle == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
+            case .unknown: ["health unknown"]
+            }
         if !verdict.muted.isEmpty { parts.append("\(verdict.muted.count.grouped) muted") }
         return "\(monitor.endpoint): \(parts.joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
     }
@@ -193,13 +192,14 @@ package struct Check {
             "endpoint": endpoint.map(JSONValue.string) ?? .null, "observed_seconds": .integer(0),
             "problems": .array([]),
             "not_checked": .array([.object(["what": .string("the broker"), "why": .string(error)])]),
-            "error": .string(error),
+            "error": .string(error), "verdict": .string(Verdict.Health.unknown.rawValue),
         ])
     }
 
     package var document: JSONValue {
         .object([
-            "error": (failure?.message ?? incompleteMessage).map(JSONValue.string) ?? .null,
+            "verdict": .string(health.rawValue),
+            "error": (obstacle?.message).map(JSONValue.string) ?? .null,
             "endpoint": .string(monitor.endpoint),
             "observed_seconds": .integer(Int(monitor.time / .seconds(1))),
             "problems": .array((verdict.alarms + verdict.notes + verdict.muted).map(json)),
@@ -231,5 +231,14 @@ package struct Check {
 
     private func timestamp(_ seconds: Double) -> JSONValue {
         .string(Date(timeIntervalSince1970: seconds).formatted(.iso8601))
+    }
+}
+
+extension EndpointError {
+    fileprivate var isAboutRights: Bool {
+        switch self {
+        case .unauthorized, .forbidden: true
+        default: false
+        }
     }
 }

@@ -28,12 +28,11 @@ package struct NagiosReport {
     ///   warning.
     package init(_ check: Check, failingFrom minSeverity: Problem.Severity?) {
         let failingProblems = check.problems(from: minSeverity)
-        let whyIncomplete = check.failure?.message ?? check.incompleteMessage
+        let whyIncomplete = check.obstacle?.message
         state = Self.state(of: check, failingProblems: failingProblems, isComplete: whyIncomplete == nil)
         let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
         let parts = check.verdict.counts().map(\.text) + [worstSentence, whyIncomplete].compactMap { $0 }
-        let allClearText = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
-        summary = parts.isEmpty ? allClearText : parts.joined(separator: "; ")
+        summary = parts.isEmpty ? check.verdict.allClearText : parts.joined(separator: "; ")
         details = check.lines
         performanceData = Self.performanceData(of: check, isComplete: whyIncomplete == nil)
     }

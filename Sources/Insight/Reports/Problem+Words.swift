@@ -33,6 +33,9 @@ extension Problem.Severity {
 }
 
 extension Verdict {
+    /// What is said of a healthy broker, depending on whether every part was checked.
+    var allClearText: String { notChecked.isEmpty ? "no problems" : "no problem seen" }
+
     /// The number of critical problems and of warnings, each with a text such as "1 critical" or "2 warnings". A count
     /// of zero is left out.
     package func counts(where isCounted: (Line) -> Bool = { _ in true }) -> [(

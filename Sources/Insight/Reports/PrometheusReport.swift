@@ -11,21 +11,25 @@ package struct PrometheusReport {
     /// The lines of the file. Control characters in names are already replaced.
     package private(set) var lines: [String] = []
     private let broker: String
+    /// The vhost that was checked; nil for all. Every series has it as a label, so that checks of several stay apart.
+    private let vhost: String?
 
     /// Creates the report for a check that could not begin. It has no problem counts, because they are not known.
     ///
     /// - Parameter broker: The label that keeps the series of several brokers apart.
-    package init(failureOf broker: String) {
+    package init(failureOf broker: String, vhost: String?) {
         self.broker = broker
-        addSuccess(false)
+        self.vhost = vhost
+        addResult(.unknown, isComplete: false)
     }
 
     /// Creates the report for a check. If the check is incomplete, the report lists the problems that were found, but
     /// omits the counts.
     package init(_ check: Check, broker: String) {
         self.broker = broker
-        let isComplete = check.failure == nil && check.incompleteMessage == nil
-        addSuccess(isComplete)
+        vhost = check.vhost
+        let isComplete = check.obstacle == nil
+        addResult(check.health, isComplete: isComplete)
         let openProblems = check.problems(from: .info)
         let counts: [Series] = Problem.Severity.allCases.reversed().map { severity in
             ([("severity", severity.word)], openProblems.count { $0.severity == severity })
@@ -47,10 +51,12 @@ package struct PrometheusReport {
         return (labels, 1)
     }
 
-    private mutating func addSuccess(_ isComplete: Bool) {
+    private mutating func addResult(_ health: Verdict.Health, isComplete: Bool) {
         add(
             "warren_check_success", "Whether the queues, the nodes and their alarms were read.",
             [([], isComplete ? 1 : 0)])
+        let verdicts: [Series] = Verdict.Health.allCases.map { ([("verdict", $0.rawValue)], $0 == health ? 1 : 0) }
+        add("warren_verdict", "1 for the verdict of the check, and 0 for the other two.", verdicts)
     }
 
     /// Appends a gauge with its help text and one line for each series, labelled with the broker. A gauge without
@@ -58,6 +64,8 @@ package struct PrometheusReport {
     private mutating func add(_ name: String, _ help: String, _ series: [Series]) {
         guard !series.isEmpty else { return }
         let samples = series.map { labels, value in
+            var labels = labels
+            if let vhost { labels = [(name: "vhost", value: vhost)] + labels.filter { $0.name != "vhost" } }
             let pairs = ([("broker", broker)] + labels).map { label, text in "\(label)=\"\(Self.escaped(text))\"" }
             return "\(name){\(pairs.joined(separator: ","))} \(value)"
         }

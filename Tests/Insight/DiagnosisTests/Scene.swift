@@ -235,7 +235,7 @@ extension DetailRequest {
     fileprivate var isForPast: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: true
-        case .links, .userConnections, .channelCount, .writeAheadLog: false
+        case .channel, .links, .userConnections, .channelCount, .writeAheadLog: false
         }
     }
 }

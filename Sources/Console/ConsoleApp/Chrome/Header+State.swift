@@ -150,11 +150,8 @@ extension Header {
             Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
         }
         let mutedPieces = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
-        let lacksEssentialData = verdict.notChecked.contains { $0.isEssential && !$0.isInProgress }
-        if lacksEssentialData {
-            // Name what could not be checked: the queues if the nodes' figures are known, and otherwise the alarms.
-            let hasNodeFigures = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
-            return pieces + [Piece(text: hasNodeFigures ? "queues –" : "alarms –", role: .dim)]
+        if verdict.health == .unknown {
+            return [unknownHealthPiece(state, isShort: isShort)].compactMap { $0 } + mutedPieces
         }
         if !pieces.isEmpty { return isShort ? pieces : pieces + mutedPieces }
         return mutedPieces.isEmpty ? noProblemPieces(state, isShort: isShort) : mutedPieces
@@ -183,9 +180,15 @@ extension Header {
         if verdict.notChecked.isEmpty, monitor.status == .live {
             return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
         }
-        let unreadText = monitor.isRecorded ? "not checked" : "checking …"
-        let text = verdict.notChecked.contains(.notRead) ? unreadText : "no problem seen"
-        return isShort ? [] : [Piece(text: text, role: .dim)]
+        return isShort ? [] : [Piece(text: "no problem seen", role: .dim)]
+    }
+
+    /// What the header says if no problem was found, but something essential has not been seen.
+    private static func unknownHealthPiece(_ state: ConsoleState, isShort: Bool) -> Piece? {
+        guard state.verdict.isChecking else {
+            return Piece(text: isShort ? "? unknown" : "? health unknown", role: .text)
+        }
+        return isShort ? nil : Piece(text: state.monitor.isRecorded ? "not checked" : "checking …", role: .dim)
     }
 
     /// The status at the right end of the header. It says whether the data is live and, if not, how old it is. In a
@@ -274,7 +277,8 @@ extension ConsoleState {
             guard let error = freshness.error else {
                 return dataAge.isStale ? "The broker has stopped answering." + age : nil
             }
-            return error.message + "." + age
+            // The age of a repeated list is not that of its last answer.
+            return error.message + "." + (error == .repeatedList ? "" : age)
         }
     }
 

@@ -40,6 +40,9 @@ package struct Snapshot: Sendable {
         return state.monitor.hidden(from: state.panel)
     }
 
+    /// Says that the filter could not judge some objects; nil if it could judge all.
+    package var undecidedNote: String? { state.list.undecidedNote }
+
     /// Returns this snapshot of the Queues panel with only the queues that match `filter`, which has the same syntax as
     /// the console's `/` filter.
     ///

@@ -22,6 +22,7 @@ package struct Filter<Item>: Sendable {
     /// All terms combined into one function. With 100,000 items, iterating over generic arrays took longer than the
     /// tests themselves.
     private let test: Test
+    private let termTests: [Test]
     private typealias Test = @Sendable (Item, inout Pattern.Budget) throws -> Bool
 
     /// The filter that lets everything pass.
@@ -29,6 +30,7 @@ package struct Filter<Item>: Sendable {
         text = ""
         terms = []
         compared = []
+        termTests = []
         test = { @Sendable _, _ in true }
     }
 
@@ -51,7 +53,7 @@ package struct Filter<Item>: Sendable {
         // select the same rows here as on the broker, which sees only names.
         let forRegex = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
-        let termTests = terms.map { Self.test($0, compared: compared, searched: searched, forRegex: forRegex) }
+        termTests = terms.map { Self.test($0, compared: compared, searched: searched, forRegex: forRegex) }
         // An item fails as soon as one term is false.
         test = Self.join(termTests[...], decidedBy: false)
     }
@@ -87,10 +89,25 @@ package struct Filter<Item>: Sendable {
     }
 
     /// Whether an item has a value for every field that the filter compares.
-    package func canJudge(_ item: Item) -> Bool {
-        terms.allSatisfy { term in
-            guard case .field(let index, _, _) = term.test else { return true }
-            return compared[index](item) != nil
+    package func canJudge(_ item: Item) -> Bool { terms.allSatisfy { canJudge(item, by: $0) } }
+
+    private func canJudge(_ item: Item, by term: FilterTerm) -> Bool {
+        guard case .field(let index, _, _) = term.test else { return true }
+        return compared[index](item) != nil
+    }
+
+    /// How many items fail only because they lack a number that the filter compares. They may or may not match.
+    /// - Throws: If matching a regular expression takes too much work.
+    package func undecidedCount(in items: [Item]) throws -> Int {
+        // A missing text, such as the name of a policy, means that there is none.
+        let numericTerms = terms.filter { if case .field(_, _, .number) = $0.test { true } else { false } }
+        guard !numericTerms.isEmpty else { return 0 }
+        var budget = Pattern.Budget()
+        return try items.count { item in
+            guard numericTerms.contains(where: { !canJudge(item, by: $0) }) else { return false }
+            return try zip(terms, termTests).allSatisfy { term, test in
+                try !canJudge(item, by: term) || test(item, &budget)
+            }
         }
     }
 

@@ -20,8 +20,9 @@ package final class Listing: Sendable {
     package let words: @Sendable (any PanelContext) -> RowDescription?
     /// The rows of the loaded objects.
     package let rows: @Sendable (any PanelContext) -> [ObjectRow]
-    /// Returns the rows that pass a filter. If the filter is invalid, returns all rows and the error.
-    let passing: @Sendable ([ObjectRow], _ filter: String) -> (rows: [ObjectRow], error: String?)
+    /// Returns the rows that pass a filter, and the number of those that lack a figure for it. If the filter is
+    /// invalid, returns all rows and the error.
+    let passing: @Sendable ([ObjectRow], _ filter: String) -> (rows: [ObjectRow], undecided: Int, error: String?)
     package let filterHelp: [(form: String, meaning: String)]
     /// How much of the list is loaded; nil if nothing is.
     package let scope: @Sendable (any PanelContext) -> ListScope?
@@ -94,9 +95,10 @@ package final class Listing: Sendable {
         }
         passing = { all, text in
             do {
-                return (try Filter(text, columns: columns, searchesColumns: searchesColumns).passing(all), nil)
+                let filter = try Filter(text, columns: columns, searchesColumns: searchesColumns)
+                return (try filter.passing(all), try filter.undecidedCount(in: all), nil)
             } catch {
-                return (all, "\(error)")
+                return (all, 0, "\(error)")
             }
         }
         filterHelp = Filter.help(columns: columns, searchesColumns: searchesColumns)

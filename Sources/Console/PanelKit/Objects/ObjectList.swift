@@ -1,4 +1,6 @@
+import WarrenBasics
 package import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMonitor
 
 /// The state of a panel's list: its rows, the selection, the marks, the filter, the sort order and the open object.
@@ -18,6 +20,8 @@ package struct ObjectList: Sendable {
     package private(set) var longestCells: [Int] = []
     /// The error in the filter, or in the one that is being typed.
     package private(set) var filterError: String?
+    /// How many objects the filter leaves out only because they lack a figure that it compares.
+    package private(set) var undecidedCount = 0
     /// The selected object; nil only while there are no rows.
     package private(set) var selection: ObjectRef?
     /// The row number of the selection.
@@ -57,6 +61,13 @@ package struct ObjectList: Sendable {
         order = type?.listing.firstOrder ?? ListOrder(key: 0)
     }
 
+    /// Says that the filter could not judge some objects; nil if it could judge all.
+    package var undecidedNote: String? {
+        undecidedCount == 0
+            ? nil
+            : "the filter cannot judge \(undecidedCount.counting(panel.noun ?? "row")), for which the broker reports no such figure"
+    }
+
     package var listing: Listing? { type?.listing }
 
     /// For each pane of a detail, the line that is selected at first.
@@ -82,7 +93,7 @@ package struct ObjectList: Sendable {
         if frozen, listing.scope(state) != nil {
             refreshRowsInPlace()
         } else {
-            (rows, filterError) = listing.passing(loaded, preview ?? filter)
+            (rows, undecidedCount, filterError) = listing.passing(loaded, preview ?? filter)
             sortRows(listing, state.monitor)
             if problemsOnly { keepOnlyProblems() }
             // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user

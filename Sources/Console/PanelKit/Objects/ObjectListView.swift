@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMonitor
@@ -56,6 +57,7 @@ package enum ObjectListView {
         let list = state.list
         var parts = listing.arranger.summary(scope, state)
         if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
+        if list.undecidedCount > 0 { parts.append(("\(list.undecidedCount.grouped) unknown", .warning)) }
         if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }
         if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems on this page", .badge)) }
@@ -146,6 +148,7 @@ package enum ObjectListView {
             // If the endpoint has a problem, `drawEmpty` shows that instead.
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
+        if let note = state.list.undecidedNote { return note.capitalizedFirst + "." }
         let hasAppliedFilter = !state.list.filter.isEmpty || state.list.problemsOnly
         if hasAppliedFilter {
             return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."

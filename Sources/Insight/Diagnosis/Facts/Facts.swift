@@ -4,11 +4,6 @@ import WarrenTopology
 /// The input of the rules: the observations at one moment, and the values derived from them. Derived values are cached,
 /// so that the rules can share them.
 final class Facts {
-    /// The maximum difference in age between the figures of one response, counted in the broker's statistics intervals.
-    /// RabbitMQ's figures are 3 to 10 s old.
-    private static let lagIntervals = 2.0
-    /// The lag that is assumed for a broker whose figures are always current.
-    private static let minLag: Seconds = 1
     /// A counter counts as stopped once it has stood still for this many times the average interval between its events.
     private static let eventsUntilStopped = 3.0
     /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
@@ -42,7 +37,7 @@ final class Facts {
     }
 
     /// How far apart in time the broker may have sampled the figures of one response.
-    var lag: Seconds { max(Self.minLag, Self.lagIntervals * (observed.broker?.statisticsInterval ?? 0)) }
+    var lag: Seconds { observed.lag }
 
     /// The shortest window over which two separately sampled figures can be compared. It allows for one ``lag`` at each
     /// end.

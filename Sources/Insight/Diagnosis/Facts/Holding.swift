@@ -50,7 +50,9 @@ extension QueueFacts {
     private func stall(of consumer: Consumer, queueStall: Seconds) -> Stall? {
         // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
         // only if this is its only consumer.
-        let channelUnacked = consumer.channel?.last?.unacked
+        let queueStallBegan = history.end - queueStall
+        let isChannelCurrent = queueStall == 0 || (consumer.channel?.end ?? 0) >= queueStallBegan
+        let channelUnacked = isChannelCurrent ? consumer.channel?.last?.unacked : nil
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
         let attributableChannelStall = isOnlyConsumerOfChannel ? (consumer.channel?.stalledFor ?? 0) : 0
@@ -60,7 +62,11 @@ extension QueueFacts {
         // for the lag, because the broker may have sampled the channel and the queue at different times.
         let queueHeldFor = history.duration { $0.unacked > 0 }
         let stallByChannel = min(attributableChannelStall, queueHeldFor + facts.lag)
-        let seconds = max(stallByQueue, stallByChannel)
+        // Either counter may be late. An ack on the other one contradicts it, if that ack can only be this consumer's.
+        let sinceAckOnChannel = isOnlyConsumerOfChannel ? consumer.channel?.map(\.settled).sinceLastChange : nil
+        let sinceAckOnQueue = record.consumerCount == 1 ? settled.sinceLastChange : nil
+        let sinceAck = min(sinceAckOnChannel ?? .infinity, sinceAckOnQueue ?? .infinity)
+        let seconds = min(max(stallByQueue, stallByChannel), sinceAck + facts.lag)
         // The consumer cannot hold more than its channel, its queue or its prefetch allows.
         let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
         return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil

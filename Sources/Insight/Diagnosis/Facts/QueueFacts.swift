@@ -103,6 +103,7 @@ final class QueueFacts {
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
         guard let listedConsumers = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
+        guard facts.observed.seesAllClients else { return .infinity }
         // A local shovel has no connection, so its age is unknown.
         if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
         // Add the AMQP 1.0 links separately, because the list of consumers does not name their connections.

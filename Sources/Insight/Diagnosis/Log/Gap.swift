@@ -11,6 +11,14 @@ package enum Gap: Hashable, Sendable, Codable {
     case failed(Source, reason: String)
     /// The broker has not sent these lists in time.
     case overdue([Source])
+    /// The broker repeats an old answer for this list.
+    case repeated(Source)
+    /// The objects of this list come without their statistics, although those are switched on.
+    case withoutFigures(Source)
+    /// These queues are listed without their message counts.
+    case depthsUnknown(Queues)
+    /// These queues hold messages for consumers that neither the list of consumers nor the queue itself has named.
+    case consumersUnknown(Queues)
     /// Requests for single queues or clients have failed lately.
     case detailsFailed(reason: String)
     /// Some clients or nodes may have a problem, and are still to be read one by one.
@@ -27,6 +35,14 @@ package enum Gap: Hashable, Sendable, Codable {
     case closedVhosts([String])
     /// The user sees only its own connections and channels.
     case otherUsersClients
+    /// The user cannot see whether there are other virtual hosts than its own.
+    case otherVhosts
+    /// The user may not list the nodes. Their alarms come from the health check.
+    case nodesHidden
+    /// The broker shows a low disk only in the state of its connections, and the user sees none.
+    case diskUnknown
+    /// The broker lists only its leader and the followers that are connected.
+    case lostFollowers
     /// These queues look suspicious and have yet to be read individually.
     case suspectsUnread(Queues)
     /// These queues have had messages for as long as they were observed, which is too short to judge their consumers.
@@ -46,7 +62,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// Whether the gap is temporary, and goes away as soon as the broker has answered.
     package var isInProgress: Bool {
         switch self {
-        case .notRead, .suspectsUnread, .clientsUnread, .overdue: true
+        case .notRead, .suspectsUnread, .clientsUnread, .overdue, .repeated(.queues), .depthsUnknown: true
         default: false
         }
     }
@@ -59,11 +75,37 @@ package enum Gap: Hashable, Sendable, Codable {
         }
     }
 
-    /// Whether the queues, the nodes or their alarms could not be read, without which there is no verdict.
+    /// Whether it hides the alarms, or the depth or the progress of queues. The broker's health is then unknown.
     package var isEssential: Bool {
         switch self {
-        case .notRead, .failed(.queues, _), .failed(.nodes, _), .alarmsUnknown, .nodesUnknown, .linksUnknown: true
+        case .failed(let source, _): [.overview, .nodes, .alarms, .vhosts, .queues, .settings].contains(source)
+        case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
+            .repeated(.queues), .depthsUnknown, .consumersUnknown:
+            true
         default: false
+        }
+    }
+
+    /// Whether a user with more rights would not have this gap. For a failed request, its error says so instead.
+    package var isAboutRights: Bool {
+        switch self {
+        case .closedVhosts, .otherVhosts, .otherUsersClients, .nodesHidden, .consumersUnknown, .shovelTargetsUnknown:
+            true
+        default: false
+        }
+    }
+
+    /// How to get what is missing, as a clause; nil if the ``reason`` says so, or if nothing can be done.
+    package var advice: String? {
+        switch self {
+        case .closedVhosts: "give the user a permission there, or choose another vhost with --vhost"
+        case .otherVhosts: "choose a vhost with --vhost, or give the user that tag"
+        case .consumersUnknown: "give the user the monitoring tag"
+        case .statisticsOff:
+            "check management_agent.disable_metrics_collector, management.disable_stats and management.rates_mode"
+        case .repeated: "check the broker's load and management.db_cache_multiplier"
+        case .alarmsUnknown, .depthsUnknown: "this is temporary if a node is starting or overloaded"
+        default: nil
         }
     }
 
@@ -71,7 +113,13 @@ package enum Gap: Hashable, Sendable, Codable {
     package var subject: String {
         switch self {
         case .notRead: "queues and clients"
-        case .failed(let source, _): source.rawValue
+        case .failed(let source, _), .repeated(let source), .withoutFigures(let source): source.rawValue
+        case .depthsUnknown(let queues): "the messages of \(queues.countText)"
+        case .consumersUnknown(let queues): "the consumers of \(queues.countText)"
+        case .otherVhosts: "other vhosts"
+        case .nodesHidden: "nodes, except for their alarms"
+        case .diskUnknown: "disk space"
+        case .lostFollowers: "followers that were lost earlier"
         case .overdue(let sources): sources.map(\.rawValue).listed
         case .detailsFailed: "some queues or clients"
         case .clientsUnread: "some clients or nodes"
@@ -105,7 +153,12 @@ package enum Gap: Hashable, Sendable, Codable {
         case .closedVhosts: "the user has no permission there"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .shovelTargetsUnknown: "the definition of a shovel requires the policymaker tag"
-        case .otherUsersClients: "the user lacks the monitoring tag"
+        case .otherUsersClients, .otherVhosts, .nodesHidden: "the user lacks the monitoring tag"
+        case .repeated: "the broker repeats an old list"
+        case .withoutFigures, .depthsUnknown: "the broker lists them without statistics"
+        case .consumersUnknown: "the broker does not show them to this user"
+        case .diskUnknown: "the broker reports a low disk only while a client is connected"
+        case .lostFollowers: "the broker does not say how many it should have"
         case .suspectsUnread: "the history is still being read"
         case .observedBriefly: "observed too briefly to judge whether the messages are being finished"
         case .undecided: "observed too briefly to rule out a problem"
@@ -126,6 +179,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .shovelTargetsUnknown(let ids):
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
             return idsInVhost.isEmpty ? nil : .shovelTargetsUnknown(idsInVhost)
+        case .otherVhosts: return nil
+        case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
+        case .consumersUnknown(let queues): return queues[vhost].map { .consumersUnknown([vhost: $0]) }
         case .suspectsUnread(let queues): return queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues, let ids):
             guard let count = queues[vhost] else { return nil }
@@ -133,7 +189,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .deliveriesNotCounted(let queues): return queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
         case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
-            .overdue, .detailsFailed, .clientsUnread:
+            .overdue, .detailsFailed, .clientsUnread, .repeated, .withoutFigures, .nodesHidden, .diskUnknown,
+            .lostFollowers:
             return self
         }
     }
@@ -149,8 +206,10 @@ package enum Gap: Hashable, Sendable, Codable {
     /// The gaps for the lists, objects and nodes about which the broker has not answered.
     private static func ofRequests(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
-        var gaps = Source.allCases.compactMap { source in
-            observed.failures[source].map { Gap.failed(source, reason: $0) }
+        var gaps = Source.allCases.compactMap { source -> Gap? in
+            if source == .nodes, observed.usesAlarmCheck { return .nodesHidden }
+            if let reason = observed.failures[source] { return .failed(source, reason: reason) }
+            return observed.repeats.isOutdated(source) ? .repeated(source) : nil
         }
         let unknownNodes = observed.nodes.filter { $0.state == .unknown }.map(\.name)
         if !unknownNodes.isEmpty { gaps.append(.nodesUnknown(unknownNodes)) }
@@ -169,12 +228,44 @@ package enum Gap: Hashable, Sendable, Codable {
         var gaps: [Gap] = []
         let hasNodeWithoutAlarmData = observed.nodes.contains { $0.state.isServing && $0.alarms == nil }
         // If the nodes could not be listed at all, that failure is a gap of its own.
-        if hasNodeWithoutAlarmData, observed.failures[.nodes] == nil { gaps.append(.alarmsUnknown) }
-        if !facts.hasCounters { gaps.append(.statisticsOff) }
+        if hasNodeWithoutAlarmData, observed.failures[.nodes] == nil {
+            gaps.append(observed.traits.has(.lowDiskRefusesPublishes) ? .diskUnknown : .alarmsUnknown)
+        }
+        if observed.traits.has(.singleLeader) { gaps.append(.lostFollowers) }
+        gaps += facts.hasCounters ? ofMissingFigures(facts) : [.statisticsOff]
         let closedVhosts = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
         if !closedVhosts.isEmpty { gaps.append(.closedVhosts(closedVhosts)) }
-        if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
+        if !observed.seesAllClients { gaps += [.otherUsersClients, .otherVhosts] }
         return gaps
+    }
+
+    /// The gaps for the objects that lack their figures although the broker keeps statistics.
+    private static func ofMissingFigures(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        var gaps: [Gap] = []
+        let queuesWithoutDepth = observed.queues.records.filter { _, record in
+            guard record.latest == nil, !record.isListedAsDown, [nil, .classic, .quorum].contains(record.type) else {
+                return false
+            }
+            // A queue has no statistics for some seconds after it is declared.
+            let wasDeclaredSinceStart = record.firstSeen != observed.queues.firstListedAt
+            return !wasDeclaredSinceStart || facts.now - record.firstSeen > facts.comparableTime
+        }
+        if !queuesWithoutDepth.isEmpty { gaps.append(.depthsUnknown(Queues(Array(queuesWithoutDepth.keys)))) }
+        if observed.lacksConsumers {
+            let queues = facts.queues.filter {
+                $0.hasConsumers && $0.latest.total > 0 && $0.record.askedAt != nil && $0.record.consumers == nil
+            }
+            if !queues.isEmpty { gaps.append(.consumersUnknown(Queues(queues.map(\.id)))) }
+        }
+        // RabbitMQ leaves out the counters of idle objects, so their absence counts only if there is traffic.
+        guard facts.queues.contains(where: { $0.published.rises(over: facts.periods.recent) }) else { return gaps }
+        let lists: [(Source, haveFigures: [Bool])] = [
+            (.vhosts, observed.vhosts.values.map { $0.history.last != nil }),
+            (.channels, observed.channels.values.map(\.info.hasFigures)),
+        ]
+        return gaps
+            + lists.filter { !$0.haveFigures.isEmpty && !$0.haveFigures.contains(true) }.map { .withoutFigures($0.0) }
     }
 
     /// The gaps for the objects that have not been read yet, or not for long enough.

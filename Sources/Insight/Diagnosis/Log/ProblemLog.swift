@@ -163,7 +163,7 @@ extension Problem {
         if kind.isOfCluster, kind != .alarm { return false }
         if observed.contactFailure != nil { return true }
         // If listing the nodes fails, the alarms can still be read separately. So only an overdue list counts.
-        if kind == .alarm { return observed.overdue.contains(.nodes) }
+        if kind == .alarm { return observed.overdue.contains(.nodes) || observed.isStale(.alarms) }
         return kind.rule.needs.contains(where: observed.isStale)
     }
 

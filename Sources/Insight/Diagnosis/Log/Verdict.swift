@@ -3,6 +3,16 @@ import WarrenManagementModel
 /// The open problems as one user sees them: limited to a virtual host, with one line per cause and the muted ones set
 /// apart.
 package struct Verdict: Sendable {
+    /// The verdict in one word. The raw values are in the output of `warren check`.
+    package enum Health: String, CaseIterable, Sendable {
+        /// The alarms and the queues were seen, and there is no warning or critical problem that is not muted.
+        case healthy
+        /// There is such a problem, even if other parts could not be seen.
+        case problems
+        /// No problem was found, but the broker is unreachable or there are ``Verdict/blindSpots``.
+        case unknown
+    }
+
     /// A cause with the problems that it explains.
     package struct Line: Sendable {
         /// The cause, which may be milder than its effects.
@@ -44,6 +54,22 @@ package struct Verdict: Sendable {
     package let muted: [Line]
     /// The parts of the broker that were not checked, and why. Empty only if everything was checked.
     package let notChecked: [Gap]
+
+    /// The gaps that rule out calling the broker healthy. Those that will not go away by themselves come first.
+    package var blindSpots: [Gap] {
+        notChecked.filter { $0.isEssential && !$0.isInProgress } + notChecked.filter(\.isInProgress)
+    }
+
+    /// Whether all that is missing has only just been requested, so that the health will soon be known.
+    package var isChecking: Bool {
+        !blindSpots.isEmpty && blindSpots.allSatisfy { $0.awaitsFirstResponses || $0 == .clientsUnread }
+    }
+
+    package var health: Health {
+        if alarms.contains(where: { $0.problem.kind != .brokerUnreachable }) { return .problems }
+        let isUnreachable = (alarms + muted).contains { $0.problem.kind == .brokerUnreachable }
+        return isUnreachable || !blindSpots.isEmpty ? .unknown : .healthy
+    }
 
     /// Groups the open problems of a log into lines, and sorts these into alarms, notes and muted problems.
     ///

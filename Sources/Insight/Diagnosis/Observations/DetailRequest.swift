@@ -7,6 +7,8 @@ import WarrenTopology
 package enum DetailRequest: Hashable, Sendable, Codable {
     /// The queue with its consumers and its past.
     case queue(QueueID)
+    /// The current figures of a channel, which the broker does not cache.
+    case channel(String)
     case channelPast(String)
     case vhostPast(String)
     case nodePast(String)
@@ -55,7 +57,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     package var isRepeated: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: false
-        case .userConnections, .channelCount, .links, .writeAheadLog: true
+        case .channel, .userConnections, .channelCount, .links, .writeAheadLog: true
         }
     }
 
@@ -91,7 +93,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         guard facts.observed.traits.has(.keptCounters) else { return [] }
         let oneOffQuestions = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
         return oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts)
-            + userQuestions(facts)
+            + userQuestions(facts) + channelQuestions(facts)
     }
 
     /// The queues that should be read individually, in no particular order.
@@ -103,13 +105,66 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         // A queue that is listed with its statistics is read only for the broker's stored samples.
         let keepsSamples = observed.traits.has(.keptCounters) && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
-        guard canRankQueues else { return exclusiveQueueToIdentify(facts) }
+        let otherSuspects =
+            queuesWithUnlistedConsumers(facts) + queuesOfRepeatedList(facts) + exclusiveQueueToIdentify(facts)
+        guard canRankQueues else { return otherSuspects.uniqued(on: \.id) }
         let rankedSuspects = observed.queues.records.compactMap { id, record -> Suspect? in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isUnread: record.askedAt == nil) }
         }
-        return (rankedSuspects + workQueuesOfHeldTasks(facts) + exclusiveQueueToIdentify(facts)).uniqued(on: \.id)
+        return (rankedSuspects + workQueuesOfHeldTasks(facts) + otherSuspects).uniqued(on: \.id)
+    }
+
+    /// When to read an object alone because its list repeats itself; nil if there is no need. On an idle broker once is
+    /// enough. If the list is contradicted, the object is read again and again.
+    private static func dueTime(whileRepeating source: Source, askedAt: Seconds?, _ facts: Facts) -> Seconds? {
+        guard let (age, since) = facts.observed.repeats[source], age != .new else { return nil }
+        let firstDueAt = since + facts.lag
+        guard let askedAt, askedAt >= firstDueAt else { return firstDueAt }
+        return age == .contradicted ? askedAt + facts.scaled(rereadPause) : nil
+    }
+
+    /// The queues whose messages would seem to stand still while the list of queues repeats itself.
+    private static func queuesOfRepeatedList(_ facts: Facts) -> [Suspect] {
+        let isOutdated = facts.observed.repeats.isOutdated(.queues)
+        return facts.queues.compactMap { queue in
+            // Parked messages are common, so their queues are read only if the list is known to be old.
+            let isInDoubt = (isOutdated ? queue.latest.total : queue.latest.unacked) > 0
+            guard isInDoubt, let dueAt = dueTime(whileRepeating: .queues, askedAt: queue.record.askedAt, facts) else {
+                return nil
+            }
+            return dueAt <= facts.now ? Suspect(id: queue.id, rank: .changed, isUnread: false) : nil
+        }
+    }
+
+    /// The channels that would seem to wait for acks or confirms while the list of channels repeats itself.
+    private static func channelQuestions(_ facts: Facts) -> [ClientQuestion] {
+        let observed = facts.observed
+        let waitingChannels = observed.channels.filter { name, channel in
+            channel.info.messagesUnacknowledged.asCount > 0 || observed.unconfirmed[name] != nil
+                || observed.uncommitted[name] != nil
+        }
+        return waitingChannels.keys.sorted().compactMap { name in
+            dueTime(whileRepeating: .channels, askedAt: waitingChannels[name]?.askedAt, facts).map {
+                ClientQuestion(request: .channel(name), isUrgent: false, dueAt: $0)
+            }
+        }
+    }
+
+    /// If the list of consumers is incomplete, only a queue's own answer names them. It is read again if their number
+    /// has changed, or if they may be about to be blamed.
+    private static func queuesWithUnlistedConsumers(_ facts: Facts) -> [Suspect] {
+        guard facts.observed.lacksConsumers, facts.hasCounters else { return [] }
+        return facts.queues.compactMap { queue in
+            let record = queue.record
+            guard queue.hasConsumers, queue.latest.total > 0 || queue.latest.discarded > 0 else { return nil }
+            guard let askedAt = record.askedAt else { return Suspect(id: queue.id, rank: .doubtful, isUnread: true) }
+            let mayBeBlamed = queue.history.stalledFor > 0 || facts.troubledObjects.contains(queue.object)
+            let isWorthReading = mayBeBlamed || record.consumers?.count != record.consumerCount
+            guard isWorthReading, facts.now - askedAt >= facts.periods.recent else { return nil }
+            return Suspect(id: queue.id, rank: .changed, isUnread: false)
+        }
     }
 
     /// Some task frameworks keep the delayed tasks of a work queue in a separate scheduling queue. This returns the

@@ -9,6 +9,8 @@ struct Observations: Sendable {
         var history = Timeline<StatsSample>()
         /// Whether the broker has been asked for the history that it stores for this object.
         var hasPast = false
+        /// When the object was last requested alone.
+        var askedAt: Seconds?
     }
 
     struct Connection: Sendable {
@@ -25,6 +27,11 @@ struct Observations: Sendable {
         var askedAt: Seconds?
     }
 
+    /// The maximum difference in age between the figures of one response, counted in the broker's statistics intervals.
+    /// RabbitMQ's figures are 3 to 10 s old.
+    private static let lagIntervals = 2.0
+    /// The lag that is assumed for a broker whose figures are always current.
+    private static let minLag: Seconds = 1
     /// The figures in a list can be this old, so a response about a single object is preferred to them for this long.
     private static let maxListAge: Seconds = 5
     /// How long some records are kept for an object that is missing from the lists, because it may come back.
@@ -37,6 +44,7 @@ struct Observations: Sendable {
     private(set) var readAt: [Source: Seconds] = [:]
     private(set) var failures: [Source: String] = [:]
     private(set) var overdue: [Source] = []
+    private(set) var repeats = RepeatedLists()
     private var firstReadAt: [Source: Seconds] = [:]
     private(set) var detailFailure: (reason: String, at: Seconds)?
     private(set) var startedAt: Seconds?
@@ -87,6 +95,24 @@ struct Observations: Sendable {
             failures[source] = nil
             startedAt = startedAt ?? now
         }
+        switch repeats.record(reading, at: now, lag: lag) {
+        case .new: store(reading, at: now)
+        case .unchanged: store(withNewestObjects(reading), at: now)
+        // The histories end at the first of these answers, so no time passes in them.
+        case .contradicted: break
+        }
+    }
+
+    /// A repeated list in which the objects that have since been read alone have their newer figures.
+    private func withNewestObjects(_ reading: Reading) -> Reading {
+        switch reading {
+        case .queues(let list): .queues(list.map { queues.records[$0.id]?.info ?? $0 })
+        case .channels(let list): .channels(list.map { channels[$0.name]?.info ?? $0 })
+        default: reading
+        }
+    }
+
+    private mutating func store(_ reading: Reading, at now: Seconds) {
         switch reading {
         case .broker(let profile):
             broker = profile
@@ -119,7 +145,7 @@ struct Observations: Sendable {
             if list != policies { queues.record(PolicyIndex(list, on: capabilities)) }
             policies = list
         case .consumers(let list):
-            queues.record(list, at: now)
+            queues.record(list, isComplete: seesAllClients, at: now)
             noteConsumersConnections()
         case .channels(let list): record(list, at: now)
         case .connections(let list):
@@ -131,6 +157,9 @@ struct Observations: Sendable {
         case .streamReaders(let list): record(streamReaders: list, at: now)
         case .streamPublishers(let list): record(streamPublishers: list, at: now)
         case .queue(let queue, let past): queues.record(queue.id, alone: queue, past: past, at: now)
+        case .channel(let channel):
+            record(channel, at: now)
+            channels[channel.name]?.askedAt = now
         case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
         case .vhostPast(let name, let past):
             // A vhost's history holds only counters, so the message counts in the broker's samples are cleared.
@@ -168,6 +197,7 @@ struct Observations: Sendable {
     private mutating func record(unanswered request: DetailRequest, at now: Seconds) {
         switch request {
         case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
+        case .channel(let name): channels[name]?.askedAt = now
         case .channelPast(let name): channels[name]?.hasPast = true
         case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
         case .nodePast(let name): resources[name]?.hasPast = true
@@ -230,6 +260,15 @@ struct Observations: Sendable {
             update: { publisher, info in publisher.confirmed.append(info.confirmed.asCount, at: now) })
     }
 
+    /// Whether the lists of clients include those of other users. If not, a client's absence proves nothing.
+    var seesAllClients: Bool { broker?.seesAllClients != false }
+
+    /// Whether the list of consumers is limited to the user's own, or cannot be read.
+    var lacksConsumers: Bool { !seesAllClients || failures[.consumers] != nil }
+
+    /// Whether the alarms come from the health check, because the user may not list the nodes.
+    var usesAlarmCheck: Bool { broker?.usesAlarmCheck == true }
+
     var isScreened: Bool { queues.isScreened }
 
     /// The time from the first reading of a list to the last; 0 before the second.
@@ -239,11 +278,15 @@ struct Observations: Sendable {
     func awaitsFirstReading(of source: Source) -> Bool {
         // The settings are a separate list only while the queues are screened.
         if source == .settings, !isScreened { return false }
+        if source == .alarms, !usesAlarmCheck { return false }
         return readAt[source] == nil && !isStale(source)
     }
 
     /// Whether the last attempt to read a list has failed, or is overdue.
     func isStale(_ source: Source) -> Bool { failures[source] != nil || overdue.contains(source) }
+
+    /// See ``Facts/lag``.
+    var lag: Seconds { max(Self.minLag, Self.lagIntervals * (broker?.statisticsInterval ?? 0)) }
 
     var traits: BrokerTraits { capabilities.traits }
 
@@ -327,66 +370,55 @@ struct Observations: Sendable {
         }
     }
 
-    /// Adds a sample to each channel's history, and derives the vhosts' statistics and the publishers' states from the
-    /// channels.
     private mutating func record(_ list: [ChannelInfo], at now: Seconds) {
-        // Warren's own broker has no statistics for a virtual host, so those of its channels are added up.
-        var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
-        let isFirstReading = readingSpan(of: .channels) == 0
-        Self.replace(&channels, by: list, key: \.name, new: { Tracked(info: $0) }) { channel, info in
-            var sample = StatsSample(info.messageStats)
-            sample.unacked = info.messagesUnacknowledged.asCount
-            if let vhost = info.vhost?.exact {
-                // Count only the traffic since the previous reading. The first reading counts nothing. A channel that
-                // is new in a later reading counts with all its traffic.
-                let previousSample = channel.history.last ?? (isFirstReading ? sample : StatsSample(nil))
-                let sum = gains[vhost] ?? (0, 0, 0)
-                gains[vhost] = (
-                    sum.published + max(0, sample.published - previousSample.published),
-                    sum.dropped + max(0, sample.dropped - previousSample.dropped),
-                    sum.returned + max(0, sample.returned - previousSample.returned)
-                )
-            }
-            channel.info = info
-            channel.history.record(sample, at: now)
+        if !traits.has(.vhostCounters) { addToVhostTotals(list, at: now) }
+        let listedNames = Set(list.map(\.name))
+        for name in channels.keys.filter({ !listedNames.contains($0) }) {
+            channels[name] = nil
+            unconfirmed[name] = nil
+            inFlow[name] = nil
+            uncommitted[name] = nil
         }
-        addToVhostsWithoutStatistics(gains, at: now)
-        recordPublisherStates(of: list, at: now)
+        for channel in list { record(channel, at: now) }
     }
 
-    /// Keeps running totals for the vhosts that the broker lists without statistics. `gains` is what the channels of
-    /// each vhost have counted since the last reading. RabbitMQ keeps these totals itself.
-    private mutating func addToVhostsWithoutStatistics(
-        _ gains: [ExactName: (published: Int, dropped: Int, returned: Int)], at now: Seconds
-    ) {
-        guard !traits.has(.vhostCounters) else { return }
-        for index in vhosts.values.indices where vhosts.values[index].info.messageStats == nil {
-            var sum = vhosts.values[index].history.last ?? StatsSample(nil)
-            let gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
-            sum.published += gain.published
-            sum.dropped += gain.dropped
-            sum.returned += gain.returned
-            vhosts.values[index].history.record(sum, at: now)
-        }
-    }
+    /// Adds a sample to a channel's history, and tracks whether it waits for confirms, is in flow control, or has an
+    /// open transaction.
+    private mutating func record(_ info: ChannelInfo, at now: Seconds) {
+        let name = info.name
+        channels[name, default: Tracked(info: info)].info = info
+        guard info.hasFigures else { return }
+        var sample = StatsSample(info.messageStats)
+        sample.unacked = info.messagesUnacknowledged.asCount
+        channels[name]?.history.record(sample, at: now)
 
-    /// Tracks the channels that wait for confirms, are in flow control, or have an open transaction.
-    private mutating func recordPublisherStates(of list: [ChannelInfo], at now: Seconds) {
-        let waitingChannels = list.filter { $0.confirm == true && ($0.messagesUnconfirmed ?? 0) > 0 }
-        Self.replace(&unconfirmed, by: waitingChannels, key: \.name, new: { _ in Timeline() }) { waits, _ in
-            waits.append(true, at: now)
+        func track<Value>(_ value: Value, in table: inout [String: Timeline<Value>], while condition: Bool) {
+            if condition { table[name, default: Timeline()].append(value, at: now) } else { table[name] = nil }
         }
+        track(true, in: &unconfirmed, while: info.confirm == true && info.messagesUnconfirmed.asCount > 0)
         // A channel keeps its history for one more reading after it has left flow control, in case it enters it again.
-        let slowedChannels = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
-        Self.replace(&inFlow, by: slowedChannels, key: \.name, new: { _ in Timeline() }) { history, channel in
-            history.append(channel.state == "flow", at: now)
-        }
-        let transactions = list.map {
-            (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount)
-        }
-        let openTransactions = transactions.filter { $0.count > 0 }
-        Self.replace(&uncommitted, by: openTransactions, key: \.name, new: { _ in Timeline() }) { sizes, transaction in
-            sizes.append(transaction.count, at: now)
+        let isInFlow = info.state == "flow"
+        let wasInFlow = inFlow[name]?.last == true
+        track(isInFlow, in: &inFlow, while: isInFlow || wasInFlow)
+        let transactionSize = info.messagesUncommitted.asCount + info.acksUncommitted.asCount
+        track(transactionSize, in: &uncommitted, while: transactionSize > 0)
+    }
+
+    /// Adds what the channels have counted since the last reading to the totals of their vhosts, for a broker that has
+    /// no such totals. The first reading adds nothing. A channel that is new in a later one adds all its traffic.
+    private mutating func addToVhostTotals(_ list: [ChannelInfo], at now: Seconds) {
+        let isFirstReading = readingSpan(of: .channels) == 0
+        let channelsByVhost = Dictionary(grouping: isFirstReading ? [] : list, by: \.vhost?.exact)
+        for index in vhosts.values.indices where vhosts.values[index].info.messageStats == nil {
+            var totals = vhosts.values[index].history.last ?? StatsSample(nil)
+            for channel in channelsByVhost[vhosts.keys[index]] ?? [] {
+                let sample = StatsSample(channel.messageStats)
+                let previous = channels[channel.name]?.history.last ?? StatsSample(nil)
+                totals.published += max(0, sample.published - previous.published)
+                totals.dropped += max(0, sample.dropped - previous.dropped)
+                totals.returned += max(0, sample.returned - previous.returned)
+            }
+            vhosts.values[index].history.record(totals, at: now)
         }
     }
 
@@ -469,4 +501,9 @@ struct ShovelRecord {
 extension ShovelInfo {
     /// A shovel from the broker's configuration file has no vhost.
     var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
+}
+
+extension ChannelInfo {
+    /// False for a channel that is listed without statistics, as a new one is.
+    var hasFigures: Bool { messageStats != nil || messagesUnacknowledged != nil }
 }

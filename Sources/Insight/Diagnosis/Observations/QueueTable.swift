@@ -133,10 +133,14 @@ struct QueueTable: Sendable {
         applySettings(to: outlines.map(\.id), policies)
     }
 
-    mutating func record(_ list: [ConsumerInfo], at now: Seconds) {
+    /// Records the consumers of all queues. A list that is not complete has only those of the user, and so counts only
+    /// for a queue that has no others.
+    mutating func record(_ list: [ConsumerInfo], isComplete: Bool, at now: Seconds) {
         consumers = Dictionary(grouping: list, by: \.queue)
         for index in records.values.indices {
             let queueConsumers = consumers[records.keys[index]]
+            let hasAllConsumers = (queueConsumers ?? []).count == records.values[index].consumerCount
+            guard isComplete || hasAllConsumers else { continue }
             // A queue that is missing from the list has no consumers, so any that were recorded before are cleared.
             let wereConsumersRecorded = records.values[index].consumers != nil
             if queueConsumers != nil || wereConsumersRecorded {

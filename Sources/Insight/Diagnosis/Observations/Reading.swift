@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// One answer of a broker. Every list is complete: it has the objects of all virtual hosts that the user may see.
+/// One answer of a broker. A list has all objects that the user may see; ``BrokerProfile`` says which those are.
 package enum Reading: Sendable, Codable {
     case broker(BrokerProfile)
     /// Whether the broker answers; the text says why it does not.
@@ -40,9 +40,10 @@ package enum Reading: Sendable, Codable {
     /// All lists that the broker should have sent by now, and has not.
     case overdue([Source])
 
-    /// This case and the next seven are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
+    /// This case and the next eight are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
     /// samples.
     case queue(QueueInfo, past: KeptCounters?)
+    case channel(ChannelInfo)
     case channelPast(String, KeptCounters)
     case vhostPast(String, KeptCounters)
     case nodePast(String, KeptCounters)
@@ -59,6 +60,7 @@ package enum Reading: Sendable, Codable {
     package var source: Source? {
         switch self {
         case .nodes, .resources: .nodes
+        case .alarms: .alarms
         case .overview: .overview
         case .vhosts: .vhosts
         case .queues, .counts: .queues
@@ -76,7 +78,7 @@ package enum Reading: Sendable, Codable {
         case .streamPublishers: .streamPublishers
         case .logins: .logins
         case .certificates: .certificates
-        case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
+        case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
             .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .detailFailed:
             nil
         }
@@ -85,7 +87,8 @@ package enum Reading: Sendable, Codable {
 
 /// A list that a diagnosis needs. The cases are in the order in which the lists should be read.
 package enum Source: String, CaseIterable, Sendable, Codable {
-    case overview, nodes, vhosts, queues, settings, policies, exchanges, bindings, connections, consumers, channels,
+    case overview, nodes, alarms, vhosts, queues, settings, policies, exchanges, bindings, connections, consumers,
+        channels,
         limits
     case shovels
     case federationLinks = "federation links"
@@ -110,6 +113,9 @@ package struct BrokerProfile: Hashable, Sendable, Codable {
         statisticsInterval = broker.has(.liveStatistics) ? 0 : broker.statisticsInterval / .seconds(1)
         seesAllClients = broker.user?.has(.monitoring) != false
     }
+
+    /// Whether the alarms need a request of their own, because listing the nodes requires the `monitoring` tag.
+    package var usesAlarmCheck: Bool { !seesAllClients && capabilities.has(.alarmCheck) }
 
     /// The product and its version, without anything that was learned from the endpoint.
     package var capabilities: EndpointCapabilities {

@@ -137,7 +137,10 @@ extension Timeline<StatsSample> {
             adjust(&sample)
             record(sample, at: time)
         }
-        for row in localRows {
+        // A local sample with lower counters than the broker's has come from its cache.
+        let newestStored = last ?? StatsSample(nil)
+        let currentRows = localRows.drop { $0.value.hasFallen(from: newestStored) }
+        for row in currentRows.isEmpty ? localRows[...] : currentRows {
             record(row.value, at: row.time)
             extend(to: row.until)
         }

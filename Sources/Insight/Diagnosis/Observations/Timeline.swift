@@ -94,6 +94,9 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 
     var unchangedFor: Seconds { rows.last.map { $0.until - $0.time } ?? 0 }
 
+    /// The time since the value was last seen to change; infinite if it never was.
+    var sinceLastChange: Seconds { rows.count > 1 ? unchangedFor : .infinity }
+
     /// How long the value usually stays the same while a condition holds, judging by the pauses that have ended. The
     /// longest pause is ignored as a one-off incident, unless pauses fill most of the time.
     func usualPause(while condition: (Value) -> Bool = { _ in true }) -> Seconds {

@@ -28,10 +28,6 @@ struct ClusterWatch: Sendable {
     /// How long the statistics may count a queue twice. After a partition or a freeze, the old and the new leader both
     /// report the queue for up to two minutes, and RabbitMQ 4.3.6 adds up their figures.
     private static let recountTime = Duration.seconds(150)
-    /// How long RabbitMQ may keep returning cached lists after they were hanging, as a multiple of the time for which
-    /// they hung. RabbitMQ caches an answer for five times as long as it took to compute
-    /// (`management_db_cache_multiplier`).
-    private static let cacheFactor = 6
     /// The maximum number of answers from individual nodes that are kept in ``MonitorState/signals``.
     private static let maxSignals = 128
     /// A list of nodes that takes longer than this is weak evidence of the current state, because the broker may just
@@ -62,11 +58,6 @@ struct ClusterWatch: Sendable {
     private var hasSeenUpgrade = false
     /// Until this time the statistics may count a queue twice (see ``recountTime``).
     private var recountUntil = Duration.zero
-    private var listsSuspendedAt = Duration.zero
-    /// Until this time RabbitMQ may answer with an old list from its cache, even one cached for another client.
-    private var mayRepeatListsUntil = Duration.zero
-    /// The hash of the last answer for each list that the broker may repeat.
-    private var fingerprints: [Query: Int] = [:]
 
     init(endpoints: Int) { nodeWatch = NodeWatch(endpoints: endpoints) }
 
@@ -169,9 +160,9 @@ struct ClusterWatch: Sendable {
         let betterEndpoint = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
         guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
 
-        if precautions.suspendsLists, !previousPrecautions.suspendsLists { listsSuspendedAt = now }
         let areListsResumed = previousPrecautions.suspendsLists && !precautions.suspendsLists
-        if areListsResumed { resumeLists(&contact, at: now) }
+        // Reconnect to the same endpoint, so that its real capabilities replace the provisional ones.
+        if areListsResumed, contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
         if let betterEndpoint { contact.switchEndpoint(to: betterEndpoint) }
         // While lists hang, a request for the capabilities would hang too. Connect with the known ones instead, which
         // are the same on all nodes of a cluster.
@@ -180,16 +171,6 @@ struct ClusterWatch: Sendable {
             return true
         }
         return areListsResumed || betterEndpoint != nil
-    }
-
-    /// Called when lists may be requested again after they were suspended.
-    private mutating func resumeLists(_ contact: inout Contact, at now: Duration) {
-        // RabbitMQ caches a slow answer for longer, so distrust its lists in proportion to how long they were
-        // suspended.
-        let suspendedFor = now - listsSuspendedAt
-        mayRepeatListsUntil = max(mayRepeatListsUntil, now + suspendedFor * Self.cacheFactor)
-        // Reconnect to the same endpoint, so that its real capabilities replace the provisional ones.
-        if contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
     }
 
     /// Copies the watched queues, the cluster log and the known leaders into the state.
@@ -288,20 +269,6 @@ struct ClusterWatch: Sendable {
     }
 
     // MARK: Answers
-
-    /// Whether an answer only repeats the last one from RabbitMQ's cache, as can happen for a while after lists have
-    /// hung. Only lists of connections and channels are checked. The answer's hash is kept for the next call.
-    mutating func isRepeated(_ answer: Answer, to query: Query, at now: Duration) -> Bool {
-        guard now < mayRepeatListsUntil else { return false }
-        let fingerprint: Int
-        switch answer {
-        case .connections(let page) where !page.items.isEmpty: fingerprint = page.hashValue
-        case .channels(let page) where !page.items.isEmpty: fingerprint = page.hashValue
-        default: return false
-        }
-        let previousFingerprint = fingerprints.updateValue(fingerprint, forKey: query)
-        return previousFingerprint == fingerprint
-    }
 
     /// Records what the answer to one of the scheduler's requests says about the cluster. Any other answer only proves
     /// that the broker responds.
@@ -482,9 +449,4 @@ struct ClusterWatch: Sendable {
 
 extension Duration {
     fileprivate var inMilliseconds: Double { self / .milliseconds(1) }
-}
-
-extension EndpointError {
-    static let repeatedAnswer = refused(
-        "a new list", reason: "after a node goes silent, RabbitMQ may return stale data for a few minutes")
 }

@@ -188,9 +188,6 @@ struct MonitorCore: Sendable {
         guard let query = scheduler.inFlight.first(where: { $0.id == id })?.query else { return }
         let isFirst = scheduler[query].answeredAt == nil
         switch result {
-        case .success(let answer) where cluster.isRepeated(answer, to: query, at: now):
-            // An old list from RabbitMQ's cache must not pass for fresh data.
-            finish(id, .failure(.repeatedAnswer), replyTimes: replyTimes, at: now)
         case .success(let answer):
             guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
             receive(answer, to: request, at: now)
@@ -224,7 +221,7 @@ struct MonitorCore: Sendable {
             cluster.recordQueues(page, askedAt: request.sentAt, contact, store.state)
         }
         survey?.receive(answer, to: request.query, isDivided: store.state.cluster.isDivided, at: now)
-        if survey?.readsQueues(with: request.query) == true { store.state.surveyError = nil }
+        if let source = survey?.source(of: request.query) { store.state.surveyErrors[source] = nil }
     }
 
     /// Gives up the endpoint if the error shows that it is lost. Otherwise records the error for this query alone.
@@ -242,7 +239,7 @@ struct MonitorCore: Sendable {
         if query == .nodes, error.isUnanswered { scheduler.postpone(.nodes, until: now) }
         store.receive(error, to: query, demand, at: now)
         survey?.receive(error, to: query, at: now)
-        if survey?.readsQueues(with: query) == true { store.state.surveyError = error }
+        if let source = survey?.source(of: query) { store.state.surveyErrors[source] = error }
     }
 
     /// Switches to the next endpoint, abandons the requests in flight, and schedules every query again.
@@ -336,6 +333,7 @@ struct MonitorCore: Sendable {
         store.state.wantedQueues = demand.page
         store.state.selected = demand.selected
         store.state.hasManyQueues = store.hasManyQueues
+        store.state.markRepeatedLists()
         survey?.evaluate(&store.state, scheduler, at: now)
     }
 }

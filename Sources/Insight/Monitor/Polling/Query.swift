@@ -26,8 +26,6 @@ indirect enum Query: Hashable, Sendable {
 
     /// A complete list that spans all vhosts, for the diagnosis.
     case survey(Source)
-    /// The nodes that have an alarm. Used if the user may not list the nodes.
-    case alarms
     /// One object, for the diagnosis.
     case object(DetailRequest)
     /// Several queues with the samples that the broker has kept of them, in one request.
@@ -119,9 +117,6 @@ extension Query {
         case .survey(let source):
             guard let reading = try await source.read(at: endpoint) else { return .absent(source) }
             return .readings([reading])
-        case .alarms:
-            let nodes = try await (endpoint as? any Surveying)?.alarmedNodes() ?? []
-            return .readings([.alarms(nodes.map { NodeReport($0, state: .running) })])
         case .object(let request): return .readings([try await request.read(at: endpoint)])
         case .histories(let ids):
             let histories = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []

@@ -10,6 +10,9 @@ extension Source {
         case .overview: return .overview(try await endpoint.overview())
         // The nodes are not read here, because the diagnosis gets them from the monitor's model of the cluster.
         case .nodes: return nil
+        case .alarms:
+            let nodes = try await (endpoint as? any Surveying)?.alarmedNodes()
+            return nodes.map { nodes in .alarms(nodes.map { NodeReport($0, state: .running) }) }
         case .vhosts: return .vhosts(try await endpoint.vhosts())
         case .queues:
             let census = try await (endpoint as? any QueueCounting)?.census(vhost: nil)
@@ -107,6 +110,7 @@ extension DetailRequest {
         case .queue(let id):
             let (queue, past) = try await rabbitMQ.queueWithPast(id)
             return .queue(queue, past: past)
+        case .channel(let name): return .channel(try await endpoint.channel(name: name))
         case .channelPast(let name): return .channelPast(name, try await rabbitMQ.past(ofChannel: name))
         case .vhostPast(let name): return .vhostPast(name, try await rabbitMQ.past(ofVhost: name))
         case .nodePast(let name): return .nodePast(name, try await rabbitMQ.past(ofNode: name))

@@ -1,5 +1,5 @@
 package import WarrenDiagnosis
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// How a monitor diagnoses its broker.
 package struct DiagnosisOptions: Sendable {
@@ -92,11 +92,7 @@ struct Survey: Sendable {
             // keeps the normal pace, so that the list does not become overdue sooner.
             let requestedPace =
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
-            needs.append(Need(query: query, priority: .background, pace: requestedPace))
-        }
-        // Listing the nodes requires the `monitoring` tag. Without it, the alarms need a query of their own.
-        if capabilities.has(.alarmCheck), capabilities.user?.has(.monitoring) == false {
-            needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))
+            needs.append(Need(query: query, priority: source == .alarms ? .nodes : .background, pace: requestedPace))
         }
         return needs
     }
@@ -104,10 +100,10 @@ struct Survey: Sendable {
     /// Admits as many waiting requests for individual objects as the budget allows, and returns a need for each
     /// admitted request. `roundTrip` and `queueCount` decide whether queues are read in batches.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
-        // A batch fetches stored samples, which are requested only from RabbitMQ.
+        // A batch fetches stored samples, but no consumers. These must then come from their own list.
+        let canUseBatches = profile?.capabilities.has(.keptCounters) == true && !diagnosis.lacksConsumers
         let minBatchSize =
-            profile?.capabilities.has(.keptCounters) == true
-            ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
+            canUseBatches ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
         // Round the time down, so that the budget is refilled only once per tick.
         objects.admit(minBatchSize: minBatchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
         return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
@@ -119,6 +115,7 @@ struct Survey: Sendable {
         switch source {
         case .overview: .overview
         case .nodes: .nodes
+        case .alarms where profile?.usesAlarmCheck != true: nil
         case .vhosts: .vhosts
         case .queues where !broker.longLists.contains(.queues): .allQueues
         // The diagnosis needs all vhosts, so it can share the panel's counts only while no vhost is chosen.
@@ -138,6 +135,7 @@ struct Survey: Sendable {
     /// How often to read a list. Its interval scales with ``DiagnosisOptions/patience``. Lists of changing figures are
     /// read on every tick while `isEarly`, and so is every list of the embedded broker.
     private func pace(of source: Source, isEarly: Bool, isEmbedded: Bool) -> Pace {
+        if source == .alarms { return Pace(interval: tick) }
         guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
         let scaledInterval = source.interval * (options.patience / Diagnosis.defaultPatience)
         let usualInterval = max(tick, scaledInterval.rounded(.down, to: tick))
@@ -159,8 +157,8 @@ struct Survey: Sendable {
 
     // MARK: Answers
 
-    /// Whether a query reads the queues for the diagnosis.
-    func readsQueues(with query: Query) -> Bool { lists[.queues]?.query == query }
+    /// The list that a query reads for the diagnosis; nil if it reads none.
+    func source(of query: Query) -> Source? { lists.first { $0.value.query == query }?.key }
 
     /// Passes an answer to the diagnosis if the diagnosis has asked for it, and remembers which lists the broker does
     /// not provide.
@@ -172,9 +170,9 @@ struct Survey: Sendable {
         } else if case .survey(let source) = query {
             absent.remove(source)
         }
-        let answeredList = lists.first { $0.value.query == query }?.key
+        let answeredList = source(of: query)
         if let answeredList { readAt[answeredList] = now }
-        let isForDiagnosis = answeredList != nil || query == .alarms || objects.admitted.contains(query)
+        let isForDiagnosis = answeredList != nil || objects.admitted.contains(query)
         guard isForDiagnosis else { return }
         if answeredList == .queues, isDivided {
             return record(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
@@ -192,7 +190,7 @@ struct Survey: Sendable {
         if case .object(let request) = query { return receive(error, to: request, at: now) }
         guard !error.isTemporary else { return }
         // A failure of the node list is left to `recordClusterChanges`, which reports it with the states of the nodes.
-        guard let source = lists.first(where: { $0.value.query == query })?.key, source != .nodes else { return }
+        guard let source = source(of: query), source != .nodes else { return }
         record(.failed(source, reason: error.message), at: now)
     }
 
@@ -217,7 +215,7 @@ struct Survey: Sendable {
         aftermath.record(reading, at: now / .seconds(1))
         switch reading {
         // After the early phase, these routine readings can wait for the next regular evaluation.
-        case .overview, .resources, .logins, .userConnections, .channelCount, .links:
+        case .overview, .resources, .logins, .userConnections, .channel, .channelCount, .links:
             if isEarly(at: now) { needsEvaluation = true }
         default: needsEvaluation = true
         }
@@ -320,6 +318,8 @@ extension Answer {
 }
 
 extension EndpointError {
+    package static let repeatedList = refused("a new list", reason: "it repeats an old one from its cache")
+
     /// Whether the broker has merely not answered yet, so that a retry may succeed.
     var isTemporary: Bool {
         if case .throttled = self { return true }
@@ -328,6 +328,16 @@ extension EndpointError {
 }
 
 extension MonitorState {
+    /// Marks the lists that the diagnosis knows to be old, so that the panels do not show them as live either.
+    mutating func markRepeatedLists() {
+        let resources: [Source: Resource] = [.queues: .queues, .connections: .connections, .channels: .channels]
+        for case .repeated(let source) in problems.notChecked {
+            guard let resource = resources[source], self[outlineOf: resource].sampledAt != nil else { continue }
+            self[outlineOf: resource].isStale = true
+            self[outlineOf: resource].error = .repeatedList
+        }
+    }
+
     /// The state of each node, in the form that the diagnosis takes; nil before the first answer about the nodes.
     var nodeReports: [NodeReport]? {
         guard nodes.value != nil || !cluster.nodes.isEmpty else { return nil }
@@ -353,7 +363,7 @@ extension Source {
     /// How often this list is read at the default ``DiagnosisOptions/patience``.
     fileprivate var interval: Duration {
         switch self {
-        case .overview, .nodes, .vhosts, .queues, .exchanges, .channels: .seconds(10)
+        case .overview, .nodes, .alarms, .vhosts, .queues, .exchanges, .channels: .seconds(10)
         case .connections, .shovels, .federationLinks, .streamReaders, .streamPublishers, .logins: .seconds(15)
         case .consumers: .seconds(25)
         case .bindings: .seconds(30)

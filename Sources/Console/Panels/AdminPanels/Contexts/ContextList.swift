@@ -56,7 +56,11 @@ package struct ContextLine: Sendable {
 
     /// The state of a broker in a word or two.
     enum Health: String, CaseIterable, Sendable {
-        case ok, alarm, slow, unreachable, refused
+        /// The verdict of the diagnosis, which only the current context has.
+        case healthy, problems, unknown
+        /// Its nodes run and have no alarm. Nothing else was checked.
+        case up
+        case alarm, slow, unreachable, refused
         case nodeDown = "node down"
         case noLogin = "no login"
         case noTunnel = "no tunnel"
@@ -67,9 +71,10 @@ package struct ContextLine: Sendable {
 
         package var role: ThemeRole {
             switch self {
-            case .ok: .good
-            case .answers, .waiting: .dim
-            case .slow: .warning
+            case .healthy: .good
+            case .up: .text
+            case .answers, .waiting, .unknown: .dim
+            case .slow, .problems: .warning
             case .alarm, .nodeDown, .unreachable, .refused, .noLogin, .noTunnel: .critical
             }
         }
@@ -124,7 +129,7 @@ package struct ContextLine: Sendable {
         guard let summary else { return .waiting }
         if let nodes = summary.nodes, nodes.contains(where: { $0.running == false }) { return .nodeDown }
         guard let alarms else { return .answers }
-        return alarms.isEmpty ? .ok : .alarm
+        return alarms.isEmpty ? .up : .alarm
     }
 
     /// The failure of the last attempt, if any, and the problems of its nodes according to the last figures.
@@ -142,11 +147,17 @@ extension PanelContext {
     }
 
     /// The current health of a context. A broker that has missed two refreshes since polling started counts as slow,
-    /// unless its health is critical anyway.
+    /// unless its health is critical anyway. The current context has the same verdict as the header.
     func health(of line: ContextLine) -> ContextLine.Health {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
         let waitingSince = max(since, line.sampledAt ?? since)
-        return now - waitingSince > ContextLine.maxAge ? .slow : line.health
+        if now - waitingSince > ContextLine.maxAge { return .slow }
+        guard line.isCurrent, !verdict.notChecked.contains(.notRead) else { return line.health }
+        return switch verdict.health {
+        case .healthy: .healthy
+        case .problems: .problems
+        case .unknown: .unknown
+        }
     }
 }
 

@@ -28,7 +28,7 @@ enum ContextRows {
             )
             .field("name", "the context's name").styled { $0.line.label.color?.role }
             .written { $0.line.label.name + ($0.line.isCurrent ? " *" : "") },
-            .text("HEALTH", 11, 0, healthMeaning, \.line.health.rawValue).field("health", "ok, alarm, unreachable …")
+            .text("HEALTH", 11, 0, healthMeaning, \.line.health.rawValue).field("health", "up, alarm, unreachable …")
                 .written(\.health.rawValue).styled(\.health.role),
         ] + figures.map { $0.styled(.stale, if: \.isOld) } + trailing
 
@@ -100,7 +100,11 @@ enum ContextRows {
         let canAskForPassword = needsPassword && !line.isCurrent
         let text =
             switch health {
-            case .ok: "no node is down, no alarm; its queues are not checked here. \(switchHint)"
+            case .healthy: "the diagnosis has found no problem. \(switchHint)"
+            case .problems: "\(state.verdict.counts().map(\.text).joined(separator: ", ")). \(switchHint)"
+            case .unknown:
+                "not checked: \(state.verdict.blindSpots.map(\.subject).joined(separator: ", ")). \(switchHint)"
+            case .up: "no node is down, no alarm; its queues are not checked here. \(switchHint)"
             case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(switchHint)"
             case .waiting: "waiting for its login and its first answer."
             case .slow: "its figures are out of date. A slow broker is polled less often."
@@ -111,6 +115,7 @@ enum ContextRows {
             case .noLogin, .noTunnel, .refused:
                 "\(line.error?.reason ?? ""). \(state.keyName(of: .refresh)) tries again."
             }
-        return RowDescription(text: "\(line.label.name): \(text)", role: health == .ok ? .dim : health.role)
+        return RowDescription(
+            text: "\(line.label.name): \(text)", role: [.up, .healthy].contains(health) ? .dim : health.role)
     }
 }

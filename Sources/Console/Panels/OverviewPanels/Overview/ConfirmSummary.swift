@@ -4,6 +4,7 @@ import WarrenClusterPanels
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenPanelKit
 
 /// What the channels report about publisher confirms. Publishes and confirms are compared on confirming channels only.
 struct ConfirmSummary: Sendable {
@@ -24,6 +25,8 @@ struct ConfirmSummary: Sendable {
     /// are off.
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
+        // The user's own channels say nothing about the publishers whose confirms the box shows.
+        guard monitor.ownerOfTotals == nil else { return nil }
         if monitor.capabilities?.has(.countsConfirmFrames) != true { waiting = 0 }
         overdueChannelCount = monitor.problems.open.count { $0.kind == .unconfirmed }
         for channel in page.items {

@@ -119,7 +119,8 @@ struct ConnectionChurn: ProblemRule {
     private static func publishes(in vhost: String, over window: Seconds, _ facts: Facts) -> (
         listed: Double, rest: Double
     )? {
-        guard facts.observed.traits.has(.vhostCounters), facts.has(.channels), window >= facts.lag,
+        guard facts.observed.traits.has(.vhostCounters), facts.has(.channels), facts.observed.seesAllClients,
+            window >= facts.lag,
             let vhostPublishes = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
         let channelRates = facts.channels(in: vhost).map { channel in

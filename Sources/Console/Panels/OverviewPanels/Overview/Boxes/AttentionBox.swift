@@ -218,6 +218,9 @@ struct AttentionBox: BoxView {
         if verdict.notChecked.contains(.notRead) {
             return [(state.monitor.isRecorded ? "This recording has no diagnosis." : "Checking …", .dim)]
         }
+        if verdict.health == .unknown {
+            return [verdict.isChecking ? ("Checking …", .dim) : ("Health unknown.", .text)]
+        }
         let isAllClear = verdict.notChecked.isEmpty && verdict.muted.isEmpty && state.monitor.status == .live
         return isAllClear ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
     }
@@ -225,7 +228,7 @@ struct AttentionBox: BoxView {
     /// Short texts about what was not checked, how many problems are muted, and the informational notes.
     private var remarks: [String] {
         let verdict = state.verdict
-        let gaps = verdict.notChecked.filter { $0 != .notRead }
+        let gaps = (verdict.blindSpots + verdict.notChecked).uniqued().filter { $0 != .notRead }
         var texts: [String] = []
         if !gaps.isEmpty {
             // The reason is long, so it is added only if little else shares the line.

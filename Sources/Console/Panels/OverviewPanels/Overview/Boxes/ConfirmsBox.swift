@@ -45,6 +45,7 @@ struct ConfirmsBox: BoxView {
 
         var lines = [counts(width: size.columns)]
         if size.rows >= wantedRows, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
+        if size.rows >= wantedRows, monitor.ownerOfTotals != nil { lines.append([("needs the monitoring tag", .dim)]) }
         let chartRows = max(1, size.rows - lines.count)
         drawRateChart(rows: 0..<chartRows, &canvas)
         for (offset, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + offset) }
