@@ -113,6 +113,7 @@ extension Problem {
         case diskLow = "disk-low"
         case descriptorsLow = "descriptors-low"
         case certificateExpires = "certificate-expires"
+        case vhostDown = "vhost-down"
         case queueDown = "queue-down"
         case unfinishedConversion = "unfinished-conversion"
         case shovelStopped = "shovel-stopped"
@@ -167,6 +168,7 @@ extension Problem {
             case .diskLow: DiskLow.self
             case .descriptorsLow: DescriptorsLow.self
             case .certificateExpires: CertificateExpires.self
+            case .vhostDown: VhostDown.self
             case .queueDown: QueueDown.self
             case .unfinishedConversion: UnfinishedConversion.self
             case .shovelStopped: ShovelStopped.self

@@ -123,9 +123,8 @@ package struct ProblemLog: Sendable, Codable {
         if isQueueDeleted { return true }
         // A mere note needs no clearing time, because it raises no alarm if it returns.
         if problem.severity == .info { return true }
-        // A queue's state and a node's figures are reported rather than inferred, so their problems need no clearing
-        // time.
-        let isReported = problem.kind == .queueDown || problem.subject.type == .node
+        // States and a node's figures are reported rather than inferred, so their problems need no clearing time.
+        let isReported = [.queueDown, .vhostDown].contains(problem.kind) || problem.subject.type == .node
         let clearingTime = isReported ? 0 : facts.clearingTime
         let hasNewerReadings = problem.kind.rule.needs.allSatisfy { (observed.readAt[$0] ?? 0) > problem.seenAt }
         return hasNewerReadings && facts.now > problem.seenAt + clearingTime

@@ -61,6 +61,8 @@ struct Observations: Sendable {
     private(set) var overview: Overview?
     private(set) var connectionsCreated = Timeline<Int>()
     private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
+    /// When each stopped vhost was first listed as stopped.
+    private(set) var vhostStops: [ExactName: Seconds] = [:]
     private(set) var queues = QueueTable()
     private(set) var backlogs: [QueueID: Backlog] = [:]
     private(set) var exchanges: [ObjectID: Tracked<ExchangeInfo>] = [:]
@@ -353,6 +355,9 @@ struct Observations: Sendable {
     }
 
     private mutating func record(_ list: [VhostInfo], at now: Seconds) {
+        Self.replace(
+            &vhostStops, by: list.filter { !$0.stoppedOn.isEmpty }, key: \.name.exact, new: { _ in now },
+            update: { _, _ in })
         Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) { vhost, info in
             vhost.info = info
             if info.messageStats != nil { vhost.history.record(StatsSample(info.messageStats), at: now) }

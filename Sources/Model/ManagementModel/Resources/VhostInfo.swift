@@ -14,13 +14,19 @@ package struct VhostInfo: Hashable, Sendable, Codable {
     package var messagesReady: Int?
     package var messagesUnacknowledged: Int?
     package var messageStats: MessageStats?
+    /// Its state on each node: "running", "stopped", or "nodedown" if the node itself is.
+    package var clusterState: [String: String]?
     /// Whether the user has no permissions in this vhost, and therefore cannot see its queues, exchanges and policies.
     package var isClosed = false
 
     package init(name: String) { self.name = name }
 
+    /// The nodes on which it is stopped, sorted by name.
+    package var stoppedOn: [String] { (clusterState ?? [:]).filter { $0.value == "stopped" }.keys.sorted() }
+
     enum CodingKeys: String, CodingKey {
         case name, description, tags, tracing, messages
+        case clusterState = "cluster_state"
         case defaultQueueType = "default_queue_type"
         case isProtected = "protected_from_deletion"
         case messagesReady = "messages_ready"
@@ -33,6 +39,7 @@ package struct VhostInfo: Hashable, Sendable, Codable {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
         description = container.text(.description)
+        clusterState = container.lenient(.clusterState)
         tags = container.lenient(.tags)
         tracing = container.lenient(.tracing)
         let type = container.text(.defaultQueueType)

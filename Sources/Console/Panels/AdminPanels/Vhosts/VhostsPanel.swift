@@ -27,6 +27,7 @@ package struct VhostsPanel: ListPanel {
         guard let vhost = state.monitor.vhost(named: ref.id.name) else { return nil }
         var detail = ObjectDetail()
         detail.needsWholeWidth = true
+        if !vhost.info.stoppedOn.isEmpty { detail.add("stopped on", vhost.info.stoppedOn.joined(separator: ", ")) }
         detail.add("description", vhost.info.description)
         detail.add("tags", vhost.info.tags.map { $0.isEmpty ? "none" : $0.joined(separator: " ") })
         detail.add("default queue type", vhost.info.defaultQueueType)
@@ -90,8 +91,18 @@ extension MonitorState {
     }
 }
 
+extension VhostInfo {
+    /// Nil if the broker does not report it.
+    fileprivate var state: String? {
+        if !stoppedOn.isEmpty { return "stopped" }
+        return clusterState?.values.contains("running") == true ? "running" : nil
+    }
+}
+
 private let vhostColumns: [Column<ListedVhost>] = [
     .name("VHOST", 12, "the vhost's name", \.info.name).field("name", "the vhost's full name").keptWhole,
+    .text("STATE", 7, 1, "running, or stopped on at least one node", \.info.state).field("state")
+        .styled(.critical) { !$0.info.stoppedOn.isEmpty },
     .text("TYPE", 7, 2, "the type of queues that are declared without one", \.info.defaultQueueType)
         .field("type", "its default queue type"),
     .count("READY", 5, 0, "messages that wait for a consumer", \.info.messagesReady).field("ready"),
