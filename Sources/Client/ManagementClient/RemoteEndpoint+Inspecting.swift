@@ -6,9 +6,7 @@ extension RemoteEndpoint {
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
         var page: Page<ExchangeInfo> = try await list(
             "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
-        // LavinMQ 2.9 lists the default exchange as `amq.default`, so restore its empty name. This cannot affect
-        // another exchange, because no broker lets a client declare that name.
-        for index in page.items.indices where page.items[index].name == "amq.default" { page.items[index].name = "" }
+        for index in page.items.indices { translateNames(of: &page.items[index]) }
         return page
     }
 
@@ -96,6 +94,7 @@ extension RemoteEndpoint {
         let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost
             vhost.isClosed = closedNames.contains(vhost.name.exact)
+            removeUnroutableCount(from: &vhost)
             return vhost
         }
         recent.withLock { $0.vhosts = (list, .now) }

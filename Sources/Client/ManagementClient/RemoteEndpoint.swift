@@ -162,6 +162,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
         // A reply without statistics lacks the alarms, so they take another request.
         if areStatisticsOff || didStatisticsFail(for: .nodes) { try await addAlarms(to: &nodes) }
+        try await addDiskAlarm(to: &nodes)
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         discardCapabilitiesIfVersionsChanged(on: nodes)
         return nodes.sorted { $0.name < $1.name }

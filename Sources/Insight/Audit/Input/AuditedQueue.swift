@@ -45,12 +45,13 @@ final class AuditedQueue {
     /// lettering).
     var keepsDeadLetters: Bool { rules.keepsDeadLetters }
 
-    /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, or one of a
-    /// plugin's type.
+    /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, one that belongs
+    /// to a delayed exchange, or one of a plugin's type.
     init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities, nodes: [NodeInfo]) {
         let policy = policies.definition(of: info)
         let rules = QueueRules(type: info.type, arguments: info.arguments, policy: policy, on: broker.traits)
-        guard info.exclusive != true, let kind = Kind(rawValue: rules.type.rawValue) else { return nil }
+        guard info.exclusive != true, !info.id.belongsToDelayedExchange, let kind = Kind(rawValue: rules.type.rawValue)
+        else { return nil }
         self.info = info
         self.kind = kind
         self.policy = policy

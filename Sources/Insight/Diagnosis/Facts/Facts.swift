@@ -122,7 +122,9 @@ final class Facts {
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
         let isWarrensOwn = id.name.hasPrefix("warren.")
         let areSettingsKnown = record.rules != nil
-        guard record.type != .stream, !isWarrensOwn, areSettingsKnown else { return false }
+        guard record.type != .stream, !isWarrensOwn, !id.belongsToDelayedExchange, areSettingsKnown else {
+            return false
+        }
         // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
         if (record.consumerCount ?? 0) == 0, awaitsRouting { return false }
         // The history adds a row only when the figures change.

@@ -109,6 +109,7 @@ extension Problem {
         case nodeDown = "node-down"
         case partition
         case alarm
+        case followersLost = "followers-lost"
         case memoryLow = "memory-low"
         case diskLow = "disk-low"
         case descriptorsLow = "descriptors-low"
@@ -164,6 +165,7 @@ extension Problem {
             case .nodeDown: NodeDown.self
             case .partition: Partition.self
             case .alarm: ResourceAlarm.self
+            case .followersLost: FollowersLost.self
             case .memoryLow: MemoryLow.self
             case .diskLow: DiskLow.self
             case .descriptorsLow: DescriptorsLow.self

@@ -229,7 +229,11 @@ package enum Gap: Hashable, Sendable, Codable {
         let hasNodeWithoutAlarmData = observed.nodes.contains { $0.state.isServing && $0.alarms == nil }
         // If the nodes could not be listed at all, that failure is a gap of its own.
         if hasNodeWithoutAlarmData, observed.failures[.nodes] == nil {
-            gaps.append(observed.traits.has(.lowDiskRefusesPublishes) ? .diskUnknown : .alarmsUnknown)
+            if !observed.traits.has(.lowDiskRefusesPublishes) {
+                gaps.append(.alarmsUnknown)
+            } else if observed.nodes.allSatisfy({ $0.alarms == nil }) {
+                gaps.append(.diskUnknown)
+            }
         }
         if observed.traits.has(.singleLeader) { gaps.append(.lostFollowers) }
         gaps += facts.hasCounters ? ofMissingFigures(facts) : [.statisticsOff]

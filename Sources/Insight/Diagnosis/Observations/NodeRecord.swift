@@ -18,10 +18,13 @@ package struct NodeResources: Hashable, Sendable, Codable {
     let uptime: Int?
     /// Each is nil if the broker does not report it. For the disk, the level is the free space.
     let memory, disk, descriptors: Gauge?
+    /// How many followers are connected to it; see `NodeInfo.followers`.
+    let followers: Int?
 
     package init(_ node: NodeInfo) {
         name = node.name
         uptime = node.uptime
+        followers = node.followers?.count
         memory = Gauge(node.memUsed, node.memLimit)
         disk = Gauge(node.diskFree, node.diskFreeLimit)
         descriptors = Gauge(node.fdUsed, node.fdTotal)

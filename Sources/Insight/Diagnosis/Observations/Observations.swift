@@ -57,6 +57,8 @@ struct Observations: Sendable {
     private(set) var resources: [String: NodeRecord] = [:]
     /// The count of refused logins for each node and protocol.
     private(set) var refusedLogins: [[String]: (info: RefusedLogins, count: Timeline<Int>)] = [:]
+    /// The followers of a single leader: how many are connected, the most that were, and since when some are missing.
+    private(set) var followers: (connected: Int, most: Int, missingSince: Seconds?)?
     private(set) var certificates: [ExpiringCertificate] = []
     private(set) var overview: Overview?
     private(set) var connectionsCreated = Timeline<Int>()
@@ -325,6 +327,10 @@ struct Observations: Sendable {
 
     private mutating func record(_ list: [NodeResources], at now: Seconds) {
         Self.replace(&resources, by: list, key: \.name, new: NodeRecord.init) { $0.record($1, at: now) }
+        if let connected = list.first?.followers {
+            let most = max(connected, followers?.most ?? 0)
+            followers = (connected, most, connected < most ? followers?.missingSince ?? now : nil)
+        }
         // A node may have rejoined before the first reading, but within the time that the broker's samples cover. So
         // treat the most recent start of a node as the last change.
         let isCluster = list.count > 1
@@ -358,9 +364,12 @@ struct Observations: Sendable {
         Self.replace(
             &vhostStops, by: list.filter { !$0.stoppedOn.isEmpty }, key: \.name.exact, new: { _ in now },
             update: { _, _ in })
+        let hasOwnCounters = !traits.has(.exchangesCountUnroutable)
         Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) { vhost, info in
             vhost.info = info
-            if info.messageStats != nil { vhost.history.record(StatsSample(info.messageStats), at: now) }
+            if hasOwnCounters, info.messageStats != nil {
+                vhost.history.record(StatsSample(info.messageStats), at: now)
+            }
         }
     }
 
@@ -370,8 +379,16 @@ struct Observations: Sendable {
             sample.published = (info.publishIn?.value).asCount
             // For an exchange, `accepted` counts the messages that it has routed.
             sample.accepted = (info.publishOut?.value).asCount
+            sample.dropped = (info.unroutable?.value).asCount
             exchange.info = info
             exchange.history.record(sample, at: now)
+        }
+        guard traits.has(.exchangesCountUnroutable) else { return }
+        for (vhost, members) in Dictionary(grouping: list, by: \.vhost.exact) {
+            var totals = StatsSample(nil)
+            // The broker does not say which of them it has returned, so a loss is never made to look harmless.
+            totals.dropped = Self.clamped(members.reduce(0) { $0 &+ ($1.unroutable?.value).asCount })
+            vhosts[vhost]?.history.record(totals, at: now)
         }
     }
 

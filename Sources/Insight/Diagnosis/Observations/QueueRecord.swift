@@ -88,7 +88,7 @@ struct QueueRecord: Sendable {
         isListedAsDown = !queue.isServing
         // A response without the effective policy must not replace rules that were derived with it.
         if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue, on: broker) }
-        type = queue.type
+        type = queue.type == .quorum && !broker.has(.quorumQueues) ? .classic : queue.type
         isExclusive = queue.exclusive == true
         isAutoDelete = queue.autoDelete == true
     }

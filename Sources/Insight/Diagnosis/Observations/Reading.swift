@@ -170,14 +170,13 @@ package struct NodeReport: Hashable, Sendable, Codable {
         }
     }
 
-    /// A node with the alarms and partitions that it reports. If it reports nothing about its memory, its alarms are
-    /// unknown and ``alarms`` is nil.
+    /// A node with the alarms and partitions that it reports. ``alarms`` is nil if it says nothing about them.
     package init(_ node: NodeInfo, state: NodeState, since: Seconds? = nil) {
         name = node.name
         self.state = state
         self.since = since
         unreachable = node.partitions
-        guard node.memAlarm != nil || node.memUsed != nil else { return }
+        guard node.reportsAlarms else { return }
         let flags = [(name: "memory", isRaised: node.memAlarm), (name: "disk", isRaised: node.diskFreeAlarm)]
         alarms = flags.filter { $0.isRaised == true }.map(\.name)
     }

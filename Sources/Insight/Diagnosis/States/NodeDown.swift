@@ -17,13 +17,16 @@ struct NodeDown: ProblemRule {
     /// Whether the broker is known to keep its definitions in Mnesia, which keeps working without a majority. False for
     /// RabbitMQ 4, which may or may not use Mnesia.
     let hasMnesia: Bool
+    /// Whether one node serves all queues, so that this is a former leader and no majority is needed.
+    let hasSingleLeader: Bool
 
     static func find(in facts: Facts) -> [Detection] {
         let nodes = facts.observed.nodes
         return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
-                nodes: nodes.count, hasMnesia: facts.observed.traits.has(.mnesia))
+                nodes: nodes.count, hasMnesia: facts.observed.traits.has(.mnesia),
+                hasSingleLeader: facts.observed.traits.has(.singleLeader))
             let mayBePlanned = [.draining, .stopped, .starting].contains(node.state)
             var detection = cause.detection(
                 mayBePlanned ? .warning : .critical, BrokerObject(.node, node.name),
@@ -51,6 +54,7 @@ struct NodeDown: ProblemRule {
     }
 
     var evidence: [String] {
+        if hasSingleLeader { return ["It used to be the leader, and is not among the followers of the present one."] }
         let stateEvidence = node.evidence.map { ["It \($0)."] } ?? []
         let hasUnknownNodes = serving + away < nodes
         let verb = hasUnknownNodes ? "are known to serve" : "serve"
@@ -58,6 +62,7 @@ struct NodeDown: ProblemRule {
     }
 
     var outlook: String? {
+        if hasSingleLeader { return "The present leader serves all queues." }
         let mayBeSplit = hasMnesia && node.state == .cutOff
         if node.isSplit == true || mayBeSplit {
             return

@@ -9,6 +9,12 @@ struct QueueDown: ProblemRule {
 
     let state: String
     let nodes: [String]
+    let hasDownNode: Bool
+
+    /// On LavinMQ, an operator can pause the deliveries of a queue.
+    private var isPaused: Bool { state == "paused" }
+    /// Whether the queue has failed by itself, while its node is running.
+    private var hasFailed: Bool { !hasDownNode && ["stopped", "crashed", "closed"].contains(state) }
 
     static func find(in facts: Facts) -> [Detection] {
         let downNodes = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
@@ -32,8 +38,9 @@ struct QueueDown: ProblemRule {
             let isDoubtful = queue.state == "minority" && !isExplained && !isAlreadyOpen
             if isDoubtful, mayHaveResumed || isFirstReading { return nil }
             let downMembers = nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) }
-            return Self(state: queue.state ?? "", nodes: nodes)
-                .detection(.critical, .queue(queue.id), with: downMembers, lasted: 0)
+            let cause = Self(state: queue.state ?? "", nodes: nodes, hasDownNode: !downMembers.isEmpty)
+            return cause.detection(
+                cause.isPaused ? .warning : .critical, .queue(queue.id), with: downMembers, lasted: 0)
         }
     }
 
@@ -48,12 +55,21 @@ struct QueueDown: ProblemRule {
         return mayBeFrozen && !isPartitioned
     }
 
-    var summary: String { state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)" }
+    var summary: String {
+        if isPaused { return "paused: it accepts messages, but delivers none" }
+        return state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)"
+    }
     var evidence: [String] {
         ["The broker reports the state \"\(state)\"." + (nodes.isEmpty ? "" : " The queue is on \(nodes.listed).")]
     }
     var outlook: String? {
-        "Nothing can be published to it or consumed from it until its node, or a majority of its members, is back."
+        if isPaused { return "Its backlog grows until it is resumed." }
+        if hasFailed { return "Nothing can be published to it or consumed from it until it is started again." }
+        return
+            "Nothing can be published to it or consumed from it until its node, or a majority of its members, is back."
     }
-    var remedies: [Remedy] { [Remedy("Bring its nodes back.")] }
+    var remedies: [Remedy] {
+        if isPaused { return [Remedy("Resume it on the broker's management page, or with lavinmqctl resume_queue.")] }
+        return [Remedy(hasFailed ? "Find the cause in the broker's log." : "Bring its nodes back.")]
+    }
 }

@@ -50,6 +50,7 @@ struct ClusterWatch: Sendable {
     /// Builds the cluster log from polled answers. It is not used for an endpoint that records a timeline itself.
     private var observer = ClusterObserver()
     private var nodeWatch: NodeWatch
+    private var formerLeaders = FormerLeaders()
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
     /// What the broker reported about its product and capabilities while its first overview was stalled.
@@ -278,7 +279,9 @@ struct ClusterWatch: Sendable {
         observer.recordResponse()
         switch answer {
         case .overview(let overview): identify(overview.node, at: contact.endpoint)
-        case .nodes(let nodes): store(nodes, askedAt: askedAt, contact, &state, at: now)
+        case .nodes(let listedNodes):
+            let nodes = formerLeaders.adding(to: listedNodes)
+            store(nodes, askedAt: askedAt, contact, &state, at: now)
         case .faults(let faults):
             state.faults.store(faults, at: now)
             state.clusterLog.merge(faults)
@@ -424,7 +427,10 @@ struct ClusterWatch: Sendable {
         guard hasOtherEvidence else {
             // This list is the only evidence, so it counts however slow it was, but is dated as if it were prompt.
             let recentPart = time.clamped(to: earliestPromptStart...time.upperBound)
-            return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
+            // After a failover, the last overview may still name the old leader.
+            let leader = state.nodes.value?.first { $0.followers != nil }
+            return record(
+                list, by: leader?.name ?? state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
         }
         let wasPrompt = time.lowerBound >= earliestPromptStart
         guard wasPrompt else { return }

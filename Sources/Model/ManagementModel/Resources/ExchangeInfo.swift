@@ -19,11 +19,16 @@ package struct ExchangeInfo: Hashable, Sendable, Codable {
     /// Messages that it routed to queues, counted once for each queue (`publish_out`).
     package var publishOut: Measured?
 
+    /// Messages that it routed to no queue; nil if the broker does not count them for each exchange.
+    package var unroutable: Measured?
+    /// The alternate exchange, if the broker takes it from another argument than RabbitMQ does. The client sets it.
+    package var aliasedAlternateExchange: String?
+
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
 
     /// The exchange for messages that match no binding (argument `alternate-exchange`); one set by a policy is not seen
     /// here.
-    package var alternateExchange: String? { arguments["alternate-exchange"]?.stringValue }
+    package var alternateExchange: String? { aliasedAlternateExchange ?? arguments["alternate-exchange"]?.stringValue }
 
     /// An exchange of which only the identity is known.
     package init(vhost: String, name: String) {
@@ -51,6 +56,7 @@ package struct ExchangeInfo: Hashable, Sendable, Codable {
         policy = container.text(.policy)
         if let stats = try? container.nestedContainer(keyedBy: FieldName.self, forKey: .messageStats) {
             publishIn = stats.measured("publish_in")
+            unroutable = stats.measured("unroutable")
             publishOut = stats.measured("publish_out")
         }
     }
@@ -70,6 +76,7 @@ package struct ExchangeInfo: Hashable, Sendable, Codable {
             var stats = container.nestedContainer(keyedBy: FieldName.self, forKey: .messageStats)
             try stats.encode(publishIn, "publish_in")
             try stats.encode(publishOut, "publish_out")
+            try stats.encode(unroutable, "unroutable")
         }
     }
 }

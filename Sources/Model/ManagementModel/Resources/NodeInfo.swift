@@ -45,6 +45,14 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     /// (`cluster_links`). Nil without statistics. This field is decoded but not encoded.
     package var peerTraffic: [String: Bool]?
 
+    /// The connected followers of a single leader. Nil on other brokers, and for a user who is no administrator.
+    package var followers: [Follower]?
+
+    /// A node that copies all data of the leader. It has an ID, which survives its restart, but no name.
+    package struct Follower: Hashable, Sendable, Codable {
+        package let id: String
+    }
+
     /// A node of which only the name is known.
     package init(name: String) {
         self.name = name
@@ -52,7 +60,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     }
 
     enum CodingKeys: String, CodingKey {
-        case name, running, type, processors, uptime, partitions
+        case name, running, type, processors, uptime, partitions, followers
         case memUsed = "mem_used"
         case memLimit = "mem_limit"
         case memAlarm = "mem_alarm"
@@ -110,6 +118,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         processors = container.count(.processors)
         uptime = container.count(.uptime)
         partitions = container.lenient(.partitions) ?? []
+        followers = container.lenient(.followers)
         beingDrained = container.lenient(.beingDrained)
         version = container.text(.version)
         let otherFields = try decoder.container(keyedBy: FieldName.self)
@@ -133,6 +142,9 @@ package struct NodeInfo: Hashable, Sendable, Codable {
 }
 
 extension NodeInfo {
+    /// Whether the broker has said if the node has an alarm.
+    package var reportsAlarms: Bool { memAlarm != nil || diskFreeAlarm != nil }
+
     /// The state according to the node list. RabbitMQ keeps `being_drained` set after a drained node has stopped, which
     /// distinguishes a deliberate stop from a failure.
     package var state: NodeState {

@@ -228,3 +228,9 @@ extension QueueInfo {
         return ["running", "idle", "flow", "syncing", "live"].contains(state)
     }
 }
+
+extension QueueID {
+    /// Whether LavinMQ keeps the messages of a delayed exchange in this queue. They leave it with their own routing
+    /// keys when they are due. No broker lets a client declare such a name.
+    package var belongsToDelayedExchange: Bool { name.hasPrefix("amq.delayed") }
+}

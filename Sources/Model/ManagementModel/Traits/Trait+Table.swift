@@ -257,6 +257,10 @@ extension Trait {
     /// - Source: measured on RabbitMQ 4.3.6
     package static let countsOnlyAMQP091 = Trait(rabbitMQ: .all)
 
+    /// It counts the unroutable messages of each exchange.
+    /// - Source: LavinMQ 2.9.1's recorded answers
+    package static let exchangesCountUnroutable = Trait(lavinMQ: .all)
+
     /// It counts direct replies as unroutable.
     /// - Source: findings/direct-replies-count-as-dropped.sh
     package static let countsRepliesAsDropped = Trait(rabbitMQ: .before(4, 2))

@@ -114,7 +114,7 @@ package struct ContextLine: Sendable {
         guard let nodes = summary?.nodes else { return nil }
         let alarms = Set(nodes.flatMap(NodeRows.alarms)).sorted()
         // Without statistics from any node, an empty list does not mean that there is no alarm.
-        return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
+        return alarms.isEmpty && !nodes.contains(where: \.reportsAlarms) ? nil : alarms
     }
 
     /// Its health according to the last attempt.

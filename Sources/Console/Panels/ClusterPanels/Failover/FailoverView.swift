@@ -225,6 +225,11 @@ enum FailoverView {
         }
         guard !state.monitor.cluster.isOutOfContact else { return "No node answers." }
         guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
+        if state.monitor.capabilities?.has(.singleLeader) == true {
+            let followers = state.monitor.nodes.value?.compactMap(\.followers).first
+            return followers.map { "The leader is up, with \($0.count.counting("follower"))." }
+                ?? "The leader is up. Followers and failovers require the administrator tag."
+        }
         guard state.monitor.injectsFaults else {
             return "All nodes are up. If a queue loses its leader, this panel shows it."
         }

@@ -37,7 +37,7 @@ extension ObjectDetail {
         add("links", context.linkWords(of: node), hasFaultyLink ? .critical : .text)
         if let sides = context.partition {
             add("partition", sides, .critical)
-        } else if node.hasFigures || !node.partitions.isEmpty {
+        } else if node.reportsAlarms || !node.partitions.isEmpty {
             // A node without statistics lists no partitions either, so "none" is shown only if it has statistics.
             let peers = node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", ")
             add("partitioned from", peers, node.partitions.isEmpty ? .text : .critical)

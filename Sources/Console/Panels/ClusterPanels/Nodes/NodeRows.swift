@@ -146,7 +146,7 @@ package enum NodeRows {
     /// statistics for the node.
     package static func alarmText(_ node: NodeInfo) -> String {
         let alarms = alarms(node)
-        if alarms.isEmpty { return node.hasFigures ? "-" : Figures.notProvided }
+        if alarms.isEmpty { return node.reportsAlarms ? "-" : Figures.notProvided }
         return "! " + alarms.joined(separator: " ")
     }
 
@@ -209,7 +209,7 @@ package enum NodeWords {
             return "in maintenance: it accepts no clients, and its quorum members are stopped."
         }
         if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
-        return node.hasFigures ? "up, no alarm." : "up; the broker has reported no statistics."
+        return node.reportsAlarms ? "up, no alarm." : "up; the broker has reported no statistics."
     }
 }
 
@@ -226,11 +226,6 @@ extension LoggedEvent.Level {
         case .plain: .text
         }
     }
-}
-
-extension NodeInfo {
-    /// Whether the broker reports statistics for the node. Without them, its alarms are unknown.
-    package var hasFigures: Bool { memAlarm != nil || memUsed != nil }
 }
 
 extension MonitorState {

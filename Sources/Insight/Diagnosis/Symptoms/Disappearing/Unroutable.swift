@@ -272,7 +272,9 @@ struct Unroutable: ProblemRule {
 }
 
 extension Observations.Tracked<ExchangeInfo> {
-    /// Rises with each message that the exchange routes to no queue. It falls when a message is routed to several
-    /// queues, which can hide a loss.
-    fileprivate var unrouted: Timeline<Int> { history.map { $0.published - $0.accepted } }
+    /// Rises with each message that the exchange routes to no queue. Unless the broker counts those, it falls when a
+    /// message is routed to several queues, which can hide a loss.
+    fileprivate var unrouted: Timeline<Int> {
+        info.unroutable == nil ? history.map { $0.published - $0.accepted } : history.map(\.dropped)
+    }
 }
