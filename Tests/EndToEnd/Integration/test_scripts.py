@@ -14,7 +14,7 @@ from brokers import HERE, run
 
 pytestmark = pytest.mark.main
 
-SCRIPTS = ["run", "Tests/run", "Tests/Tools/build", "Tests/Tools/logged", "Tests/Tools/prepare", "Tests/Tools/reports.py"]
+SCRIPTS = ["run", "Tests/run", "Tests/Tools/build", "Tests/Tools/logged", "Tests/Tools/prepare", "Tests/Tools/progress", "Tests/Tools/reports.py"]
 # The only real programs on the PATH.
 TOOLS = "awk bash cat cp df dirname du env find flock grep mkdir mv nproc readlink rm sed sort tail touch uname xargs".split()
 # Compiles the source only if it has changed, and prints it as the compiler's diagnostics. Its warren prints its arguments.
@@ -144,8 +144,13 @@ def test_a_warning_in_a_file_that_run_has_compiled_fails_the_strict_build_until_
 
 def test_the_progress_says_how_far_the_build_is(checkout):
     # Time is the subject: the line is drawn once a second.
-    checkout.write_program("mishap", f'echo "[12/540] Compiling"; {shutil.which("sleep")} 4')
-    assert ", step 12 of 540" in checkout.run_in_terminal("run")
+    checkout.write_program("mishap", f'echo "Building for production..."; {shutil.which("sleep")} 4')
+    checkout.write_program("a.o", "")
+    checkout.write_program(".build/quick/release.yaml", f'''
+  "/release/warren.product/Objects.LinkFileList":
+    tool: write-auxiliary-file
+    inputs: ["<link-file-list>","{checkout.root}/a.o","{checkout.root}/b.o","{checkout.root}/c.o"]''')
+    assert ", 1 of 3 files" in checkout.run_in_terminal("run")
 
 
 @pytest.mark.parametrize("program, answer, words", [
