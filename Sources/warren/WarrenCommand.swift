@@ -24,7 +24,7 @@ struct WarrenCommand: AsyncParsableCommand {
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
-    @OptionGroup var logging: LogOptions
+    @OptionGroup(visibility: .hidden) var logging: LogOptions
 
     /// Rejects a mistyped subcommand at the start of the arguments. Otherwise the parser would report the options
     /// after it as unknown, instead of the typo.
