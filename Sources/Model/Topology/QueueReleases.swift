@@ -16,11 +16,11 @@ struct QueueReleases: Sendable {
     /// The traits of each node whose release is known.
     var known: [BrokerTraits] { [broker.traits] + members.compactMap(broker.traits(of:)) }
 
-    func anyHas(_ trait: Trait) -> Bool { known.contains { $0.has(trait) } }
+    func anyHas(_ trait: BrokerTrait) -> Bool { known.contains { $0.has(trait) } }
 
     /// A member that may lack a trait; nil if there is none. One that is known to lack it is preferred to one whose
     /// release is unknown.
-    func member(without trait: Trait) -> NodeInfo? {
+    func member(without trait: BrokerTrait) -> NodeInfo? {
         let candidates = members.filter { broker.traits(of: $0)?.has(trait) != true }
         return candidates.first { $0.version != nil } ?? candidates.first
     }

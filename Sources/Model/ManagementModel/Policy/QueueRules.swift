@@ -99,7 +99,7 @@ package struct QueueRules: Hashable, Sendable {
     /// The strictest ``deliveryLimit`` that may apply during an upgrade, while the queue's members have these traits.
     package func deliveryLimit(withMembers members: [BrokerTraits]) -> Int? {
         guard supportsDeliveryLimit else { return nil }
-        func mayHave(_ trait: Trait) -> Bool { broker.has(trait) || members.contains { $0.has(trait) } }
+        func mayHave(_ trait: BrokerTrait) -> Bool { broker.has(trait) || members.contains { $0.has(trait) } }
         if hasNegativeDeliveryLimit, mayHave(.negativeLimitIsZero) { return 0 }
         // Assume the default only if the statistics do not report the effective limit.
         let assumesDefault = reportedDeliveryLimit == nil && mayHave(.defaultDeliveryLimit)

@@ -1,4 +1,4 @@
-/// How one release of one product behaves. Ask it for a ``Trait``, instead of comparing products or versions.
+/// How one release of one product behaves. Ask it for a ``BrokerTrait``, instead of comparing products or versions.
 ///
 /// ```swift
 /// BrokerTraits(.rabbitMQ, version: "3.13.7").has(.mirroredQueues)  // true
@@ -15,7 +15,7 @@ package struct BrokerTraits: Hashable, Sendable {
     /// For a broker that has not answered yet, and for questions that all brokers answer alike.
     package static let unknown = BrokerTraits(.other(""), version: "")
 
-    package func has(_ trait: Trait) -> Bool {
+    package func has(_ trait: BrokerTrait) -> Bool {
         switch product {
         case .rabbitMQ: trait.rabbitMQ.contains(version)
         case .lavinMQ: trait.lavinMQ.contains(version)
@@ -25,8 +25,8 @@ package struct BrokerTraits: Hashable, Sendable {
     }
 }
 
-/// One way in which brokers differ, with the releases of each product that have it. `Trait+Table.swift` lists them.
-package struct Trait: Sendable {
+/// One way in which brokers differ, with the releases of each product that have it. `BrokerTrait+Table.swift` lists them.
+package struct BrokerTrait: Sendable {
     /// A range of versions. One that is open at the top includes the releases that are newer than the table.
     struct Releases: Sendable {
         private var first = Version.unknown

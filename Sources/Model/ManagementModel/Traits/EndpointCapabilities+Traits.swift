@@ -1,6 +1,6 @@
 /// What follows from the broker's traits.
 extension EndpointCapabilities {
-    package func has(_ trait: Trait) -> Bool { traits.has(trait) }
+    package func has(_ trait: BrokerTrait) -> Bool { traits.has(trait) }
 
     /// The traits of one node, whose release differs from the broker's during an upgrade; nil if it is not known.
     package func traits(of node: NodeInfo) -> BrokerTraits? {

@@ -1,346 +1,346 @@
 /// How brokers differ. A product that a row does not name lacks the trait. Each row says where it is known from.
-extension Trait {
+extension BrokerTrait {
     // MARK: What a queue does with a message
 
     /// The behaviour of its queues was measured, or read in its source code. A newer release gets the traits of the
     /// newest one, but a move there keeps a safety copy.
-    /// - Source: docs/console/broker-differences.md
-    package static let measuredQueues = Trait(
+    /// - Source: measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3, and read in LavinMQ 2.9's source code
+    package static let measuredQueues = BrokerTrait(
         rabbitMQ: .since(3, 10).before(4, 4), lavinMQ: .since(2, 0).before(2, 10), warren: .all)
 
     /// It has quorum queues. LavinMQ accepts the type, but creates a classic queue.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let quorumQueues = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let quorumQueues = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// It has streams.
     /// - Source: docs/broker/clients.md
-    package static let streams = Trait(rabbitMQ: .all, lavinMQ: .all, other: .all)
+    package static let streams = BrokerTrait(rabbitMQ: .all, lavinMQ: .all, other: .all)
 
     /// A policy can mirror classic queues (`ha-mode`).
     /// - Source: docs/console/broker-differences.md
-    package static let mirroredQueues = Trait(rabbitMQ: .before(4, 0), warren: .all)
+    package static let mirroredQueues = BrokerTrait(rabbitMQ: .before(4, 0), warren: .all)
 
     /// By default, even a mirror that lacks messages can become the leader.
     /// - Source: RabbitMQ, "Classic Queue Mirroring"
-    package static let promotesUnsynchronisedMirrors = Trait(rabbitMQ: .all, other: .all)
+    package static let promotesUnsynchronisedMirrors = BrokerTrait(rabbitMQ: .all, other: .all)
 
     /// A classic queue can have a delivery limit too.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let classicDeliveryLimit = Trait(lavinMQ: .all)
+    package static let classicDeliveryLimit = BrokerTrait(lavinMQ: .all)
 
     /// A quorum queue that sets no delivery limit has one of 20.
     /// - Source: RabbitMQ, "Quorum Queues"
-    package static let defaultDeliveryLimit = Trait(rabbitMQ: .since(4, 0))
+    package static let defaultDeliveryLimit = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// Its quorum queues have the default delivery limit, or will get it with an upgrade.
     /// - Source: RabbitMQ, "Quorum Queues"
-    package static let defaultDeliveryLimitNowOrLater = Trait(rabbitMQ: .all)
+    package static let defaultDeliveryLimitNowOrLater = BrokerTrait(rabbitMQ: .all)
 
     /// A negative delivery limit acts like 0, so a message is dropped at its first return.
     /// - Source: measured on RabbitMQ 3.13.7
-    package static let negativeLimitIsZero = Trait(rabbitMQ: .before(4, 0))
+    package static let negativeLimitIsZero = BrokerTrait(rabbitMQ: .before(4, 0))
 
     /// A delivery limit of -1 is known to mean no limit.
     /// - Source: RabbitMQ, "Quorum Queues"
-    package static let negativeLimitIsUnlimited = Trait(rabbitMQ: .since(4, 0), warren: .all)
+    package static let negativeLimitIsUnlimited = BrokerTrait(rabbitMQ: .since(4, 0), warren: .all)
 
     /// A `basic.nack` does not count towards the delivery limit.
     /// - Source: docs/console/broker-differences.md
-    package static let uncountedRequeues = Trait(rabbitMQ: .since(4, 3))
+    package static let uncountedRequeues = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A dead letter keeps its delivery count.
     /// - Source: findings/dead-letter-arrives-over-limit.sh
-    package static let deadLettersKeepDeliveryCount = Trait(rabbitMQ: .since(4, 3))
+    package static let deadLettersKeepDeliveryCount = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// With at-least-once dead-lettering, a message that would go round a cycle stays in its queue.
-    /// - Source: RabbitMQ, "Quorum Queues"
-    package static let keepsCyclingDeadLetters = Trait(rabbitMQ: .all)
+    /// - Source: RabbitMQ's `rabbit_fifo_dlx_worker`
+    package static let keepsCyclingDeadLetters = BrokerTrait(rabbitMQ: .all)
 
     /// It ignores an `x-death` header that a publisher sends.
-    /// - Source: docs/console/broker-differences.md
-    package static let ignoresPublishedDeaths = Trait(rabbitMQ: .since(4, 0))
+    /// - Source: RabbitMQ 4.0's release notes
+    package static let ignoresPublishedDeaths = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// A quorum queue can delay a message that was put back.
     /// - Source: RabbitMQ, "Quorum Queues"
-    package static let delayedRetry = Trait(rabbitMQ: .since(4, 3))
+    package static let delayedRetry = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// Every quorum queue delivers by priority.
     /// - Source: RabbitMQ, "Quorum Queues"
-    package static let quorumPriorities = Trait(rabbitMQ: .since(4, 0))
+    package static let quorumPriorities = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// A higher priority in a quorum queue always comes first, also when the queue drops its head.
-    /// - Source: RabbitMQ, "Quorum Queues"
-    package static let strictQuorumPriorities = Trait(rabbitMQ: .since(4, 3))
+    /// - Source: measured on RabbitMQ 4.3.6
+    package static let strictQuorumPriorities = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A policy's `overflow` wins over the argument in every queue, not only in a quorum queue.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let policyOverridesOverflow = Trait(lavinMQ: .all)
+    package static let policyOverridesOverflow = BrokerTrait(lavinMQ: .all)
 
     /// A classic queue obeys `reject-publish-dlx`. LavinMQ accepts it, and drops its oldest messages.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let rejectPublishDLX = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let rejectPublishDLX = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A classic queue applies a new limit before a new overflow mode.
     /// - Source: findings/policy-drops-before-it-refuses.sh
-    package static let dropsBeforeRefusing = Trait(rabbitMQ: .all)
+    package static let dropsBeforeRefusing = BrokerTrait(rabbitMQ: .all)
 
     /// The byte limit of a quorum queue counts the properties too.
     /// - Source: findings/quorum-queue-counts-headers.sh
-    package static let byteLimitCountsProperties = Trait(rabbitMQ: .since(4, 3))
+    package static let byteLimitCountsProperties = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// A byte limit counts the properties, the exchange and the routing key too.
     /// - Source: LavinMQ 2.9's source code
-    package static let byteLimitCountsEnvelope = Trait(lavinMQ: .all, other: .all)
+    package static let byteLimitCountsEnvelope = BrokerTrait(lavinMQ: .all, other: .all)
 
     /// A classic queue ignores the timeout that the API shows for its consumers.
     /// - Source: findings/classic-queue-ignores-listed-timeout.sh
-    package static let classicIgnoresConsumerTimeout = Trait(rabbitMQ: .since(4, 3))
+    package static let classicIgnoresConsumerTimeout = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// An auto-delete queue is deleted before it gets its last consumer's messages back.
-    /// - Source: measured on RabbitMQ
-    package static let autoDeletesBeforeRequeue = Trait(rabbitMQ: .all)
+    /// - Source: RabbitMQ's `rabbit_amqqueue_process`
+    package static let autoDeletesBeforeRequeue = BrokerTrait(rabbitMQ: .all)
 
     /// A stream can be purged.
     /// - Source: docs/console/broker-differences.md
-    package static let purgesStreams = Trait(lavinMQ: .all)
+    package static let purgesStreams = BrokerTrait(lavinMQ: .all)
 
     /// A new binding also affects the exchanges that route to its exchange.
     /// - Source: LavinMQ 2.9's source code
-    package static let bindingsAffectUpstreamExchanges = Trait(lavinMQ: .all)
+    package static let bindingsAffectUpstreamExchanges = BrokerTrait(lavinMQ: .all)
 
     /// Its queues may hold AMQP 1.0 and MQTT messages, which lose fields when read over AMQP 0-9-1.
     /// - Source: RabbitMQ, "Inter-Protocol Property Conversions"
-    package static let convertsOtherProtocols = Trait(rabbitMQ: .all)
+    package static let convertsOtherProtocols = BrokerTrait(rabbitMQ: .all)
 
     // MARK: Settings
 
     /// A user's routing keys can be restricted.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let topicPermissions = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let topicPermissions = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// The connections and channels of a user can be limited.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let userLimits = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let userLimits = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A vhost can have a default queue type. RabbitMQ 3.10 accepts the field and ignores it.
     /// - Source: docs/console/broker-differences.md
-    package static let defaultQueueType = Trait(rabbitMQ: .since(3, 11), warren: .all)
+    package static let defaultQueueType = BrokerTrait(rabbitMQ: .since(3, 11), warren: .all)
 
     /// Every vhost has a default queue type, even if none is reported.
     /// - Source: RabbitMQ, "Virtual Hosts"
-    package static let alwaysHasDefaultQueueType = Trait(rabbitMQ: .since(4, 0))
+    package static let alwaysHasDefaultQueueType = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It adds the default type to a declaration, which then conflicts with an existing classic queue.
-    /// - Source: RabbitMQ, "Virtual Hosts"
-    package static let defaultTypeBreaksRedeclaring = Trait(rabbitMQ: .all)
+    /// - Source: measured on RabbitMQ 3.13.7
+    package static let defaultTypeBreaksRedeclaring = BrokerTrait(rabbitMQ: .all)
 
     /// The description and the tags of a vhost can be changed. LavinMQ answers 204 and keeps the old ones.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let editableVhosts = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let editableVhosts = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// Permissions call the default exchange `amq.default`.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let namesDefaultExchange = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let namesDefaultExchange = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// A policy's `apply-to` can name a queue type.
-    /// - Source: RabbitMQ, "Policies"
-    package static let policiesByQueueType = Trait(rabbitMQ: .since(3, 13), warren: .all)
+    /// - Source: RabbitMQ 3.12.0's release notes
+    package static let policiesByQueueType = BrokerTrait(rabbitMQ: .since(3, 12), warren: .all)
 
     /// It follows ``PolicyTable/rabbitMQ4``.
-    /// - Source: findings/policy-skips-type-of-queue.sh
-    package static let revisedPolicyTable = Trait(rabbitMQ: .since(4, 0))
+    /// - Source: observed on RabbitMQ 3.10, 4.0 and 4.3
+    package static let revisedPolicyTable = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It refuses a policy with `ha-mode`.
     /// - Source: docs/console/broker-differences.md
-    package static let rejectsMirroringPolicies = Trait(rabbitMQ: .since(4, 0))
+    package static let rejectsMirroringPolicies = BrokerTrait(rabbitMQ: .since(4, 0))
 
     /// It has no plugins, so it refuses other queue types and other components of parameters.
     /// - Source: docs/broker/clients.md
-    package static let fixedFeatures = Trait(warren: .all)
+    package static let fixedFeatures = BrokerTrait(warren: .all)
 
     /// It hashes all passwords with MD5, and its definitions do not say so.
     /// - Source: RabbitMQ, "Credentials and Passwords"
-    package static let onlyMD5Passwords = Trait(rabbitMQ: .since(1, 0).before(3, 6))
+    package static let onlyMD5Passwords = BrokerTrait(rabbitMQ: .since(1, 0).before(3, 6))
 
     /// `rabbitmqctl` and `rabbitmq-queues` manage it.
     /// - Source: RabbitMQ, "Command Line Tools"
-    package static let rabbitMQTools = Trait(rabbitMQ: .all)
+    package static let rabbitMQTools = BrokerTrait(rabbitMQ: .all)
 
     // MARK: Shovels and federation
 
     /// It can have shovels and federation links.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let forwarders = Trait(rabbitMQ: .all, lavinMQ: .all)
+    package static let forwarders = BrokerTrait(rabbitMQ: .all, lavinMQ: .all)
 
-    /// A shovel or a link can be restarted on request, which deletes a temporary queue of its own.
-    /// - Source: RabbitMQ's HTTP API reference
-    package static let restartableForwarders = Trait(rabbitMQ: .all)
+    /// A shovel or a link can be restarted on request, which may delete its backlog.
+    /// - Source: docs/console/changes.md
+    package static let restartableForwarders = BrokerTrait(rabbitMQ: .all)
 
     /// Listing shovels and links requires the `monitoring` tag. LavinMQ requires `policymaker` for shovels, and no tag
     /// for links.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let monitoringSeesForwarders = Trait(rabbitMQ: .all)
+    package static let monitoringSeesForwarders = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     // MARK: Clusters
 
     /// Each node is a process that answers for itself, and has its own release, feature flags and memory.
     /// - Source: RabbitMQ, "Clustering Guide"
-    package static let independentNodes = Trait(rabbitMQ: .all)
+    package static let independentNodes = BrokerTrait(rabbitMQ: .all)
 
     /// One node serves all queues, and is the only one listed. Its followers have no names, and a lost one is left out.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let singleLeader = Trait(lavinMQ: .all)
+    package static let singleLeader = BrokerTrait(lavinMQ: .all)
 
     /// It keeps its definitions in Mnesia, so both sides of a partition go on. RabbitMQ 4.0 to 4.2 may or may not.
     /// - Source: RabbitMQ, "Clustering and Network Partitions"
-    package static let mnesia = Trait(rabbitMQ: .before(4, 0))
+    package static let mnesia = BrokerTrait(rabbitMQ: .before(4, 0))
 
     /// A cluster keeps its definitions in a Raft log, so changing them takes a majority.
     /// - Source: RabbitMQ, "Metadata Store"
-    package static let raftMetadata = Trait(rabbitMQ: .since(4, 3), warren: .all)
+    package static let raftMetadata = BrokerTrait(rabbitMQ: .since(4, 3), warren: .all)
 
     /// Even a single node does, so a transient exchange survives its restart.
     /// - Source: findings/transient-exchange-survives-restart.sh
-    package static let raftMetadataOnSingleNode = Trait(rabbitMQ: .since(4, 3))
+    package static let raftMetadataOnSingleNode = BrokerTrait(rabbitMQ: .since(4, 3))
 
-    /// A node in a minority serves no requests at all.
+    /// A node in a minority serves no clients.
     /// - Source: docs/broker/clusters.md
-    package static let minorityServesNothing = Trait(warren: .all)
+    package static let minorityServesNothing = BrokerTrait(warren: .all)
 
     /// The members of a quorum queue can be listed, added and removed.
     /// - Source: docs/console/broker-differences.md
-    package static let memberChanges = Trait(rabbitMQ: .since(3, 13), warren: .all)
+    package static let memberChanges = BrokerTrait(rabbitMQ: .since(3, 13), warren: .all)
 
     /// It reports the members of a queue promptly, even while one of them is silent.
-    /// - Source: measured on RabbitMQ
-    package static let promptMemberStatus = Trait(rabbitMQ: .since(4, 3))
+    /// - Source: measured on RabbitMQ 4.2.5 and 4.3.6
+    package static let promptMemberStatus = BrokerTrait(rabbitMQ: .since(4, 3))
 
     /// It logs a line for each request for the members of a queue.
-    /// - Source: measured on RabbitMQ
-    package static let logsMemberStatus = Trait(rabbitMQ: .all)
+    /// - Source: observed on RabbitMQ 4.3.6
+    package static let logsMemberStatus = BrokerTrait(rabbitMQ: .all)
 
     /// The leader of one quorum queue can be moved.
     /// - Source: docs/console/broker-differences.md
-    package static let movesLeaders = Trait(warren: .all)
+    package static let movesLeaders = BrokerTrait(warren: .all)
 
     /// The leaders of all quorum queues can be spread over the nodes.
     /// - Source: docs/console/broker-differences.md
-    package static let spreadsLeaders = Trait(rabbitMQ: .all, warren: .all)
+    package static let spreadsLeaders = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// Spreading the leaders also moves mirrored queues, by dropping their mirrors.
     /// - Source: RabbitMQ's `rabbit_mirror_queue_misc`
-    package static let spreadingDropsMirrors = Trait(rabbitMQ: .before(4, 0))
+    package static let spreadingDropsMirrors = BrokerTrait(rabbitMQ: .before(4, 0))
 
     // MARK: Statistics
 
-    /// Even the depth of a queue is as old as the last collection of statistics.
+    /// In a list with statistics, even the depth of a queue is some seconds old.
     /// - Source: docs/console/broker-differences.md
-    package static let delayedStatistics = Trait(rabbitMQ: .all)
+    package static let delayedStatistics = BrokerTrait(rabbitMQ: .all)
 
     /// All its figures are current.
     /// - Source: docs/broker/api.md
-    package static let liveStatistics = Trait(warren: .all)
+    package static let liveStatistics = BrokerTrait(warren: .all)
 
     /// It answers the requests of ``Surveying``, such as for the past counters of one object.
     /// - Source: RabbitMQ's HTTP API reference
-    package static let keptCounters = Trait(rabbitMQ: .all)
+    package static let keptCounters = BrokerTrait(rabbitMQ: .all)
 
     /// It leaves out the counter of an event that has never happened.
     /// - Source: observed on RabbitMQ 3.10.8 and 4.3.6, and on LavinMQ 2.9.1
-    package static let omitsZeroCounters = Trait(rabbitMQ: .all)
+    package static let omitsZeroCounters = BrokerTrait(rabbitMQ: .all)
 
     /// It counts the publishes and the unroutable messages of each vhost. LavinMQ's count of the latter stays 0.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let vhostCounters = Trait(rabbitMQ: .all)
+    package static let vhostCounters = BrokerTrait(rabbitMQ: .all)
 
     /// Its counters omit AMQP 1.0, MQTT and stream clients, and local shovels.
     /// - Source: measured on RabbitMQ 4.3.6
-    package static let countsOnlyAMQP091 = Trait(rabbitMQ: .all)
+    package static let countsOnlyAMQP091 = BrokerTrait(rabbitMQ: .all)
 
     /// It counts the unroutable messages of each exchange.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let exchangesCountUnroutable = Trait(lavinMQ: .all)
+    package static let exchangesCountUnroutable = BrokerTrait(lavinMQ: .all)
 
     /// It counts direct replies as unroutable.
-    /// - Source: findings/direct-replies-count-as-dropped.sh
-    package static let countsRepliesAsDropped = Trait(rabbitMQ: .before(4, 2))
+    /// - Source: findings/direct-replies-count-as-dropped.sh and docs/console/broker-differences.md
+    package static let countsRepliesAsDropped = BrokerTrait(rabbitMQ: .before(4, 2))
 
     /// It counts the messages of a delayed exchange as unroutable.
-    /// - Source: the README of rabbitmq-delayed-message-exchange
-    package static let countsDelayedAsDropped = Trait(rabbitMQ: .all)
+    /// - Source: the plugin's `rabbit_exchange_type_delayed_message`
+    package static let countsDelayedAsDropped = BrokerTrait(rabbitMQ: .all)
 
     /// It counts frames of acks and nacks instead of confirmed publishes, and no unconfirmed ones.
     /// - Source: LavinMQ 2.9's source code
-    package static let countsConfirmFrames = Trait(lavinMQ: .all)
+    package static let countsConfirmFrames = BrokerTrait(lavinMQ: .all)
 
     /// It reports how much of a queue's contents is persistent.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let countsPersistentBytes = Trait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let countsPersistentBytes = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
 
     /// Its list misses connections that are younger than some seconds.
     /// - Source: docs/console/broker-differences.md
-    package static let listsConnectionsLate = Trait(rabbitMQ: .all)
+    package static let listsConnectionsLate = BrokerTrait(rabbitMQ: .all)
 
     /// It lists the sessions and links of AMQP 1.0 clients.
     /// - Source: RabbitMQ's HTTP API reference
-    package static let sessions = Trait(rabbitMQ: .since(4, 1))
+    package static let sessions = BrokerTrait(rabbitMQ: .since(4, 1))
 
     /// With a plugin, it lists the clients of the stream protocol.
     /// - Source: RabbitMQ, "Stream Plugin"
-    package static let streamClients = Trait(rabbitMQ: .all)
+    package static let streamClients = BrokerTrait(rabbitMQ: .all)
 
     /// A health check tells every user of the alarms.
     /// - Source: RabbitMQ's HTTP API reference
-    package static let alarmCheck = Trait(rabbitMQ: .all, warren: .all)
+    package static let alarmCheck = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// It reports no alarms. While its disk is low, it closes each publishing channel with 406, and lists every
     /// connection in the state `flow`.
     /// - Source: LavinMQ 2.9.1's recorded answers
-    package static let lowDiskRefusesPublishes = Trait(lavinMQ: .all)
+    package static let lowDiskRefusesPublishes = BrokerTrait(lavinMQ: .all)
 
     // MARK: Requests
 
     /// A monitoring user sees every vhost, but its queues only with a permission there.
     /// - Source: docs/console/broker-differences.md
-    package static let listsClosedVhosts = Trait(rabbitMQ: .all, warren: .all)
+    package static let listsClosedVhosts = BrokerTrait(rabbitMQ: .all, warren: .all)
 
     /// It lists queues with `disable_stats` and `enable_queue_totals`.
     /// - Source: docs/console/broker-differences.md
-    package static let queuesWithoutStatistics = Trait(rabbitMQ: .since(3, 10))
+    package static let queuesWithoutStatistics = BrokerTrait(rabbitMQ: .since(3, 10))
 
-    /// Without Prometheus, the management API can count all queues cheaply enough.
-    /// - Source: docs/console/costs.md
-    package static let countsQueuesOverAPI = Trait(rabbitMQ: .all)
+    /// The management API supplies the counts of nodes that serve no metrics.
+    /// - Source: docs/console/connecting.md
+    package static let countsQueuesOverAPI = BrokerTrait(rabbitMQ: .all)
 
-    /// A whole list with few `columns` is its cheapest answer.
-    /// - Source: docs/console/costs.md
-    package static let cheapColumns = Trait(warren: .all)
+    /// It can list all queues in one reply, with only some `columns`.
+    /// - Source: docs/broker/api.md
+    package static let cheapColumns = BrokerTrait(warren: .all)
 
     /// Its queues can be sorted by type, which finds the streams.
-    /// - Source: RabbitMQ's HTTP API reference
-    package static let sortsQueuesByType = Trait(rabbitMQ: .all)
+    /// - Source: docs/console/broker-differences.md
+    package static let sortsQueuesByType = BrokerTrait(rabbitMQ: .all)
 
     /// By default, its name filter ignores the case of ASCII letters only.
-    /// - Source: measured on RabbitMQ
-    package static let asciiOnlyFilter = Trait(rabbitMQ: .all)
+    /// - Source: RabbitMQ's `rabbit_mgmt_util:match_value`
+    package static let asciiOnlyFilter = BrokerTrait(rabbitMQ: .all)
 
     /// Its name filter matches regular expressions against bytes.
-    /// - Source: docs/broker/api.md
-    package static let filtersBytes = Trait(warren: .all)
+    /// - Source: docs/broker/clients.md
+    package static let filtersBytes = BrokerTrait(warren: .all)
 
     /// Getting messages with `ack_requeue_true` deletes them, and `ack_requeue_false` is called `get`.
     /// - Source: LavinMQ 2.9's source code
-    package static let ackRequeueDeletes = Trait(lavinMQ: .all)
+    package static let ackRequeueDeletes = BrokerTrait(lavinMQ: .all)
 
     /// Its management port serves the Prometheus metrics too.
     /// - Source: LavinMQ 2.9's source code
-    package static let metricsOnManagementPort = Trait(lavinMQ: .all)
+    package static let metricsOnManagementPort = BrokerTrait(lavinMQ: .all)
 
     /// It does not escape the names in the labels of its metrics.
-    /// - Source: measured on RabbitMQ 3.10.8
-    package static let unescapedMetricLabels = Trait(rabbitMQ: .since(3, 10).before(3, 11))
+    /// - Source: Tests/Client/ManagementClientTests/CensusTests.swift
+    package static let unescapedMetricLabels = BrokerTrait(rabbitMQ: .since(3, 10).before(3, 11))
 
     /// It may have the requests under `/api/warren`.
     /// - Source: docs/broker/api.md
-    package static let warrenAPI = Trait(warren: .all)
+    package static let warrenAPI = BrokerTrait(warren: .all)
 }
