@@ -13,14 +13,16 @@ struct HoardingConsumer: ProblemRule {
     let acksPerSecond: Double
     /// The number of the queue's other consumers.
     let others: Int
-    let heldByOthers: Int
+    /// Nil if the consumers' channels are hidden. The other figures are then those of all consumers together.
+    let heldByOthers: Int?
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let hoard = queue.waitingSymptom?.hoard else { return nil }
             return Self(
                 client: hoard.client, held: hoard.held, acksPerSecond: hoard.acksPerSecond,
-                others: queue.consumers.count - 1, heldByOthers: queue.latest.unacked - hoard.held
+                others: queue.consumers.count - 1,
+                heldByOthers: hoard.isOfOneConsumer ? queue.latest.unacked - hoard.held : nil
             ).detection(.warning, queue.object, lasted: hoard.seconds, chart: (.unacked, queue.history.map(\.unacked)))
         }
     }
@@ -28,21 +30,35 @@ struct HoardingConsumer: ProblemRule {
     var clients: [Client] { client.map { [$0] } ?? [] }
 
     var summary: String {
+        guard heldByOthers != nil else {
+            return
+                "its consumers have no prefetch limit and hold all \(held.counting("message")), so an idle one cannot help"
+        }
         let name = client?.name ?? "one consumer"
         let othersAreIdle = "\(others.counting("other")) \(others == 1 ? "is" : "are") idle"
         return "\(name) holds \(held.counting("message")) because it has no prefetch limit, while \(othersAreIdle)"
     }
 
     var evidence: [String] {
-        [
+        guard let heldByOthers else {
+            return [
+                "Together they acknowledge \(acksPerSecond.perSecond). It takes the monitoring tag to see which of them holds the messages."
+            ]
+        }
+        return [
             "It acknowledges \(acksPerSecond.perSecond) on average. The other consumers hold \(heldByOthers.grouped) together, and nothing is ready."
         ]
     }
-    var outlook: String? { "On its own, it needs at least \((Double(held) / acksPerSecond).asAge) to finish." }
+    var outlook: String? {
+        let subject = heldByOthers == nil ? "They need" : "On its own, it needs"
+        return "\(subject) at least \((Double(held) / acksPerSecond).asAge) to finish."
+    }
 
     var remedies: [Remedy] {
-        [
-            Remedy("Give the consumers a small prefetch (basic.qos)."),
+        let limitPrefetch = Remedy("Give the consumers a small prefetch (basic.qos).")
+        guard heldByOthers != nil else { return [limitPrefetch] }
+        return [
+            limitPrefetch,
             Remedy(
                 .closeConnection,
                 "Close its connection to share its messages among the others. Those in progress may be processed twice."

@@ -146,7 +146,6 @@ extension QueueFacts {
             return false
         }
         // The name alone proves little, so also require one of Celery's exchanges in the vhost.
-        guard let exchanges = facts.frameworkExchanges[id.vhost.exact] else { return false }
-        return exchanges.contains { Purpose.resultsMarker.matches($0.info.name) }
+        return sharesVhostWithTaskFramework
     }
 }

@@ -136,8 +136,14 @@ final class QueueFacts {
         Purpose.schedulingQueue.matches(id.name)
         || consumers.contains { consumer in
             let connection = consumer.client.flatMap { facts.observed.connections[$0.connection] }
-            return connection?.info.client.product.map(Purpose.schedulingClient.matches) == true
+            // The library of another user's client is hidden, but the framework's exchanges are not.
+            guard let connection else { return !facts.observed.seesAllClients && sharesVhostWithTaskFramework }
+            return connection.info.client.product.map(Purpose.schedulingClient.matches) == true
         }
+
+    var sharesVhostWithTaskFramework: Bool {
+        (facts.frameworkExchanges[id.vhost.exact] ?? []).contains { Purpose.resultsMarker.matches($0.info.name) }
+    }
 
     // MARK: Symptoms
 
@@ -161,8 +167,11 @@ final class QueueFacts {
         let isForMonitor =
             facts.routing?.bindingsToQueue[id]?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
         if isForMonitor { return .buffer }
-        // A queue that was never consumed, and whose messages also reach a consumed queue, only keeps copies.
-        return !wasConsumed && hasConsumedSibling ? .buffer : .work
+        // A queue that was never consumed, and whose messages also reach a consumed queue, only keeps copies. If the
+        // routing cannot be read, that is listed as not checked, and the queue gets the benefit of the doubt.
+        let isRoutingHidden = [.exchanges, .bindings].contains { facts.observed.failures[$0] != nil }
+        guard !wasConsumed else { return .work }
+        return isRoutingHidden || hasConsumedSibling ? .buffer : .work
     }()
 
     /// The queues that send their failed messages here.

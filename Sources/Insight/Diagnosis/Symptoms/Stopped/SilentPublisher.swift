@@ -113,9 +113,13 @@ struct Silence {
 
     var usualPerSecond: Double { Double(messages) / max(1, flowEnded - flowBegan) }
 
-    /// Whether the messages had come for as long as the broker remembers.
+    /// Whether the messages had come for as long as the broker remembers. If the publishers are hidden from the user, it
+    /// is enough that the queue has never paused before, because no connection can show that a job has finished.
     var wasConstant: Bool {
         let facts = queue.facts
+        let earlierMessages = Double(queue.latest.published - messages)
+        let isFirstPause = earlierMessages <= usualPerSecond * (facts.lag + Self.sampleJitter)
+        if isFirstPause, !facts.observed.seesAllClients { return true }
         return flowEnded - flowBegan >= facts.scaled(Self.constantTime)
             && flowBegan <= queue.published.start + facts.lag
     }

@@ -93,6 +93,8 @@ struct Hoard: Sendable {
     let held: Int
     let acksPerSecond: Double
     let seconds: Seconds
+    /// False if the figures are those of all consumers together, because their channels are hidden.
+    private(set) var isOfOneConsumer = true
 
     /// Nil unless one consumer holds nearly all of the queue's messages and works through them slowly. `wasHoarding`
     /// says whether the previous evaluation found a hoard.
@@ -115,6 +117,28 @@ struct Hoard: Sendable {
         guard takesLong, heldAtLeastHalfFor >= min(channel.span, facts.patience) else { return nil }
     }
 
+    /// For a user who cannot see the consumers' channels. Nil unless consumers without a prefetch limit have taken the
+    /// whole backlog. They may share it evenly, so it must be much larger than one that is known to be hoarded.
+    init?(behindHiddenChannels queue: QueueFacts, wasHoarding: Bool) {
+        let facts = queue.facts
+        guard !facts.observed.seesAllClients, Self.isBacklogTaken(from: queue),
+            queue.consumers.allSatisfy({ $0.channel == nil && $0.prefetch == nil })
+        else { return nil }
+        client = nil
+        held = queue.latest.unacked
+        seconds = queue.history.duration { $0.unacked >= Self.minHeld }
+        acksPerSecond = queue.settled.rate(over: facts.patience)
+        isOfOneConsumer = false
+        guard acksPerSecond > 0, seconds >= facts.patience else { return nil }
+        guard wasHoarding || Double(held) / acksPerSecond >= facts.periods.history else { return nil }
+    }
+
+    /// Whether a queue with several consumers has a backlog of which nothing is left for an idle one.
+    private static func isBacklogTaken(from queue: QueueFacts) -> Bool {
+        queue.latest.unacked >= minHeld && queue.latest.ready == 0 && queue.consumers.count > 1
+            && !queue.holdsScheduledTasks
+    }
+
     /// The names of the channels whose consumers hold most of a backlog. Their histories must be fetched to learn how
     /// fast they work.
     static func channelsInDoubt(_ facts: Facts) -> [String] {
@@ -124,9 +148,7 @@ struct Hoard: Sendable {
     /// The consumer that holds nearly all messages of a queue while none are ready for the others; nil if there is
     /// none. `seconds` is for how long the queue has had at least ``minHeld`` unacked messages.
     private static func suspect(in queue: QueueFacts) -> (consumer: QueueFacts.Consumer, held: Int, seconds: Seconds)? {
-        guard queue.latest.unacked >= minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
-            !queue.holdsScheduledTasks, let busiest = queue.busiestConsumer
-        else { return nil }
+        guard isBacklogTaken(from: queue), let busiest = queue.busiestConsumer else { return nil }
         // The channel's figure may include messages of other queues, so cap it at this queue's.
         let held = min(busiest.channel?.last?.unacked ?? 0, queue.latest.unacked)
         let otherConsumerCount = queue.consumers.count - 1

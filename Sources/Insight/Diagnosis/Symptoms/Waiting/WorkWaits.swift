@@ -38,7 +38,8 @@ struct WorkWaits: ProblemRule {
         holders = Holder.all(of: queue, earlier: earlier?.holders ?? [])
         backlog = BacklogGrowth(queue, wasGrowing: earlier?.backlog != nil)
         unacked = UnackedSurplus(queue, wasGrowing: earlier?.unacked != nil)
-        hoard = Hoard(queue, wasHoarding: earlier?.hoard != nil)
+        let wasHoarding = earlier?.hoard != nil
+        hoard = Hoard(queue, wasHoarding: wasHoarding) ?? Hoard(behindHiddenChannels: queue, wasHoarding: wasHoarding)
         delayed = DelayStandstill(queue, earlier: earlier?.delayed)
         keptBackFor = Self.keptBackTime(of: queue)
         ready = queue.latest.ready
@@ -66,7 +67,7 @@ struct WorkWaits: ProblemRule {
             (holders.first?.seconds, { "a consumer has finished none of its messages for \($0)" }),
             (backlog?.seconds, { "it has had a backlog for \($0), which keeps growing" }),
             (unacked?.seconds, { "consumers have held messages for \($0), and hold more and more" }),
-            (hoard?.seconds, { "one consumer has held most of the messages for \($0)" }),
+            (hoard?.seconds, { "the backlog has been held unacknowledged for \($0)" }),
             (delayed?.seconds, { "no delayed message has left for \($0)" }),
             (keptBackFor, { "no dead letter has left for \($0)" }),
         ]
