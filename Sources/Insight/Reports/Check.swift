@@ -110,7 +110,7 @@ package struct Check {
         package var isAboutRights = false
     }
 
-    /// The verdict's health, which is also unknown if the broker has stopped answering in the last moments.
+    /// The verdict's health, which is also unknown if the check has run out of time.
     package var health: Verdict.Health { verdict.health == .healthy && obstacle != nil ? .unknown : verdict.health }
 
     /// Nil if the alarms and the queues were seen.

@@ -53,7 +53,7 @@ package struct PrometheusReport {
 
     private mutating func addResult(_ health: Verdict.Health, isComplete: Bool) {
         add(
-            "warren_check_success", "Whether the queues, the nodes and their alarms were read.",
+            "warren_check_success", "Whether the alarms and all queues were seen.",
             [([], isComplete ? 1 : 0)])
         let verdicts: [Series] = Verdict.Health.allCases.map { ([("verdict", $0.rawValue)], $0 == health ? 1 : 0) }
         add("warren_verdict", "1 for the verdict of the check, and 0 for the other two.", verdicts)

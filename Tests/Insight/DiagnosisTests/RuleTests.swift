@@ -727,9 +727,10 @@ func shovelWithoutDefinition() throws {
 func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
     // A queue is down with its node, old dead letters are no alarm, and each sign of repeated work has a cause.
+    // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
-            .queueDown, .oldDeadLetters, .workRepeats,
+            .followersLost, .vhostDown, .queueDown, .oldDeadLetters, .workRepeats,
         ])
 }
 

@@ -153,6 +153,9 @@ extension Header {
         if verdict.health == .unknown {
             return [unknownHealthPiece(state, isShort: isShort)].compactMap { $0 } + mutedPieces
         }
+        // A problem outranks unknown, but there may be more of them.
+        let isIncomplete = verdict.blindSpots.contains { !$0.isInProgress }
+        if isIncomplete { return pieces + [Piece(text: "incomplete", role: .dim)] }
         if !pieces.isEmpty { return isShort ? pieces : pieces + mutedPieces }
         return mutedPieces.isEmpty ? noProblemPieces(state, isShort: isShort) : mutedPieces
     }

@@ -256,7 +256,7 @@ struct NodeEvidence: Sendable {
     ) {
         // The previous list had only one node, and this list has that node and others. So the previous list, for
         // example the first through a load balancer, may have come from a stray node.
-        let hasGrownFromOneNode = names.count == 1 && listed.count > 1
+        let hasGrownFromOneNode = names.count == 1 && listed.count > 1 && statistics?.listsOnlyLeader != true
         // If that node itself now lists the others, it is no stray.
         let mayBeFromAnotherNode = signal.node.isEmpty || !names.contains(signal.node)
         if hasGrownFromOneNode, mayBeFromAnotherNode, let listedAt, let name = names.first, listed[name] != nil {

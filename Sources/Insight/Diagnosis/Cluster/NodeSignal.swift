@@ -22,6 +22,8 @@ package struct NodeSignal: Hashable, Sendable, Codable {
         var traffic: [String: [String: Bool]] = [:]
         /// The uptime of each node, in milliseconds.
         var uptimes: [String: Int] = [:]
+        /// True if the broker lists only its leader, so that a list of one node is no sign of a stray.
+        var listsOnlyLeader: Bool?
     }
 
     package enum Answer: Hashable, Sendable, Codable {
@@ -83,6 +85,7 @@ extension NodeSignal.Answer {
             // A node that does not run may still be listed with its last figures.
             guard node.running != false else { continue }
             statistics.uptimes[node.name] = node.uptime
+            if node.followers != nil { statistics.listsOnlyLeader = true }
             // Keep only the traffic with peers that are in the list.
             statistics.traffic[node.name] = node.peerTraffic?.filter { peer in nodes.contains { $0.name == peer.key } }
         }

@@ -39,7 +39,12 @@ extension QueueFacts {
     /// The consumers that hold messages and acknowledge none, the longest stall first.
     var stalls: [Stall] {
         guard latest.unacked > 0, hasConsumers, facts.hasCounters, isServing else { return [] }
-        let queueStall = isCounted ? history.stalledFor : 0
+        let answeredAt = record.refusedSince == nil ? record.askedAt : nil
+        // The history of a screened queue comes from its own answers.
+        let possibleAge =
+            facts.observed.isScreened
+            ? 0 : facts.observed.possibleAge(of: history, in: .queues, answeredAt: answeredAt)
+        let queueStall = isCounted ? max(0, history.stalledFor - possibleAge) : 0
         return consumers.filter(\.info.isCounted).compactMap { consumer in
             stall(of: consumer, queueStall: queueStall)
         }.sorted { $0.seconds > $1.seconds }
@@ -55,7 +60,10 @@ extension QueueFacts {
         let channelUnacked = isChannelCurrent ? consumer.channel?.last?.unacked : nil
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-        let attributableChannelStall = isOnlyConsumerOfChannel ? (consumer.channel?.stalledFor ?? 0) : 0
+        let channelStall =
+            (consumer.channel?.stalledFor ?? 0)
+            - facts.observed.possibleAge(ofChannel: consumer.info.channelDetails?.name)
+        let attributableChannelStall = isOnlyConsumerOfChannel ? channelStall : 0
         // A consumer whose channel holds no messages has no part in the queue's stall.
         let stallByQueue = channelUnacked == 0 ? 0 : queueStall
         // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages. Allow

@@ -15,10 +15,14 @@ package enum Gap: Hashable, Sendable, Codable {
     case repeated(Source)
     /// The objects of this list come without their statistics, although those are switched on.
     case withoutFigures(Source)
+    /// The broker has not supplied its samples of suspicious objects in this list, and Warren's own are too few yet.
+    case pastUnknown(Source)
+    /// The broker counts new connections all the time, but no list shows whose they are.
+    case visitorsUnknown
     /// These queues are listed without their message counts.
     case depthsUnknown(Queues)
-    /// These queues hold messages for consumers that neither the list of consumers nor the queue itself has named.
-    case consumersUnknown(Queues)
+    /// The lists do not say enough about these queues, and the broker refuses to show them alone.
+    case progressUnknown(Queues)
     /// Requests for single queues or clients have failed lately.
     case detailsFailed(reason: String)
     /// Some clients or nodes may have a problem, and are still to be read one by one.
@@ -59,6 +63,8 @@ package enum Gap: Hashable, Sendable, Codable {
     /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
     case shovelTargetsUnknown([ObjectID])
 
+    private static let essentialLists: Set<Source> = [.overview, .nodes, .alarms, .vhosts, .queues, .settings]
+
     /// Whether the gap is temporary, and goes away as soon as the broker has answered.
     package var isInProgress: Bool {
         switch self {
@@ -78,9 +84,10 @@ package enum Gap: Hashable, Sendable, Codable {
     /// Whether it hides the alarms, or the depth or the progress of queues. The broker's health is then unknown.
     package var isEssential: Bool {
         switch self {
-        case .failed(let source, _): [.overview, .nodes, .alarms, .vhosts, .queues, .settings].contains(source)
+        case .failed(let source, _), .repeated(let source): Self.essentialLists.contains(source)
+        case .overdue(let sources): !Self.essentialLists.isDisjoint(with: sources)
         case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
-            .repeated(.queues), .depthsUnknown, .consumersUnknown:
+            .suspectsUnread, .depthsUnknown, .progressUnknown:
             true
         default: false
         }
@@ -89,7 +96,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// Whether a user with more rights would not have this gap. For a failed request, its error says so instead.
     package var isAboutRights: Bool {
         switch self {
-        case .closedVhosts, .otherVhosts, .otherUsersClients, .nodesHidden, .consumersUnknown, .shovelTargetsUnknown:
+        case .closedVhosts, .otherVhosts, .otherUsersClients, .nodesHidden, .shovelTargetsUnknown:
             true
         default: false
         }
@@ -100,7 +107,7 @@ package enum Gap: Hashable, Sendable, Codable {
         switch self {
         case .closedVhosts: "give the user a permission there, or choose another vhost with --vhost"
         case .otherVhosts: "choose a vhost with --vhost, or give the user that tag"
-        case .consumersUnknown: "give the user the monitoring tag"
+        case .progressUnknown: "check that a proxy passes requests for /api/queues/VHOST/NAME"
         case .statisticsOff:
             "check management_agent.disable_metrics_collector, management.disable_stats and management.rates_mode"
         case .repeated: "check the broker's load and management.db_cache_multiplier"
@@ -115,7 +122,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .notRead: "queues and clients"
         case .failed(let source, _), .repeated(let source), .withoutFigures(let source): source.rawValue
         case .depthsUnknown(let queues): "the messages of \(queues.countText)"
-        case .consumersUnknown(let queues): "the consumers of \(queues.countText)"
+        case .progressUnknown(let queues): "the progress of \(queues.countText)"
+        case .pastUnknown(let source): "the last minutes of some \(source.rawValue)"
+        case .visitorsUnknown: "short-lived connections"
         case .otherVhosts: "other vhosts"
         case .nodesHidden: "nodes, except for their alarms"
         case .diskUnknown: "disk space"
@@ -155,8 +164,10 @@ package enum Gap: Hashable, Sendable, Codable {
         case .shovelTargetsUnknown: "the definition of a shovel requires the policymaker tag"
         case .otherUsersClients, .otherVhosts, .nodesHidden: "the user lacks the monitoring tag"
         case .repeated: "the broker repeats an old list"
+        case .pastUnknown: "the broker has not supplied their history"
+        case .visitorsUnknown: "the broker counts them, but does not show whose they are"
         case .withoutFigures, .depthsUnknown: "the broker lists them without statistics"
-        case .consumersUnknown: "the broker does not show them to this user"
+        case .progressUnknown: "the requests for these queues are refused"
         case .diskUnknown: "the broker reports a low disk only while a client is connected"
         case .lostFollowers: "the broker does not say how many it should have"
         case .suspectsUnread: "the history is still being read"
@@ -181,7 +192,7 @@ package enum Gap: Hashable, Sendable, Codable {
             return idsInVhost.isEmpty ? nil : .shovelTargetsUnknown(idsInVhost)
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
-        case .consumersUnknown(let queues): return queues[vhost].map { .consumersUnknown([vhost: $0]) }
+        case .progressUnknown(let queues): return queues[vhost].map { .progressUnknown([vhost: $0]) }
         case .suspectsUnread(let queues): return queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues, let ids):
             guard let count = queues[vhost] else { return nil }
@@ -190,7 +201,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread, .repeated, .withoutFigures, .nodesHidden, .diskUnknown,
-            .lostFollowers:
+            .lostFollowers, .pastUnknown, .visitorsUnknown:
             return self
         }
     }
@@ -200,7 +211,7 @@ package enum Gap: Hashable, Sendable, Codable {
     static func all(_ facts: Facts) -> [Gap] {
         let requestGaps = ofRequests(facts)
         if Source.allCases.contains(where: facts.observed.awaitsFirstReading) { return [.notRead] + requestGaps }
-        return requestGaps + ofAccess(facts) + ofObservation(facts) + ofCounters(facts)
+        return requestGaps + ofAccess(facts) + ofObservation(facts) + ofMissingSamples(facts) + ofCounters(facts)
     }
 
     /// The gaps for the lists, objects and nodes about which the broker has not answered.
@@ -247,25 +258,25 @@ package enum Gap: Hashable, Sendable, Codable {
     private static func ofMissingFigures(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps: [Gap] = []
-        let queuesWithoutDepth = observed.queues.records.filter { _, record in
-            guard record.latest == nil, !record.isListedAsDown, [nil, .classic, .quorum].contains(record.type) else {
+        let queuesWithoutDepth = observed.queues.withoutDepth(at: facts.now, grace: facts.periods.trend)
+        if !queuesWithoutDepth.isEmpty { gaps.append(.depthsUnknown(Queues(queuesWithoutDepth))) }
+        let refusedQueues = observed.queues.records.filter { _, record in
+            // A queue that has just been deleted is refused too, but then leaves the list.
+            guard let since = record.refusedSince, (observed.readAt[.queues] ?? 0) - since >= facts.lag else {
                 return false
             }
-            // A queue has no statistics for some seconds after it is declared.
-            let wasDeclaredSinceStart = record.firstSeen != observed.queues.firstListedAt
-            return !wasDeclaredSinceStart || facts.now - record.firstSeen > facts.comparableTime
+            let hasUnknownConsumers = observed.lacksConsumers && record.consumerCount != 0
+            let needsOwnAnswer = observed.isScreened || hasUnknownConsumers
+            return needsOwnAnswer && (record.latest?.total ?? 0) > 0
         }
-        if !queuesWithoutDepth.isEmpty { gaps.append(.depthsUnknown(Queues(Array(queuesWithoutDepth.keys)))) }
-        if observed.lacksConsumers {
-            let queues = facts.queues.filter {
-                $0.hasConsumers && $0.latest.total > 0 && $0.record.askedAt != nil && $0.record.consumers == nil
-            }
-            if !queues.isEmpty { gaps.append(.consumersUnknown(Queues(queues.map(\.id)))) }
-        }
+        if !refusedQueues.isEmpty { gaps.append(.progressUnknown(Queues(Array(refusedQueues.keys)))) }
         // RabbitMQ leaves out the counters of idle objects, so their absence counts only if there is traffic.
         guard facts.queues.contains(where: { $0.published.rises(over: facts.periods.recent) }) else { return gaps }
         let lists: [(Source, haveFigures: [Bool])] = [
+            (.overview, [observed.overview?.messageStats.publish != nil]),
             (.vhosts, observed.vhosts.values.map { $0.history.last != nil }),
+            (.exchanges, observed.exchanges.values.map { $0.info.publishIn != nil }),
+            (.connections, observed.connections.values.map { $0.info.channels != nil || $0.info.sent != nil }),
             (.channels, observed.channels.values.map(\.info.hasFigures)),
         ]
         return gaps
@@ -283,10 +294,23 @@ package enum Gap: Hashable, Sendable, Codable {
         // An object that is already part of a warning or a critical problem is not reported as undecided too.
         let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubledObjects)
         if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
+        if ConnectionChurn.hasUnseenVisitors(facts) { gaps.append(.visitorsUnknown) }
         let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
         if !brieflyObservedQueues.isEmpty {
             gaps.append(.observedBriefly(Queues(brieflyObservedQueues), ids: brieflyObservedQueues))
         }
+        return gaps
+    }
+
+    /// The gaps for the histories that the broker should have supplied. They close once Warren has its own.
+    private static func ofMissingSamples(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        guard observed.traits.has(.keptCounters), facts.hasCounters, facts.observedFor < facts.periods.long else {
+            return []
+        }
+        var gaps: [Gap] = []
+        if observed.queues.records.values.contains(where: \.lacksSamples) { gaps.append(.pastUnknown(.queues)) }
+        if observed.channels.values.contains(where: \.lacksSamples) { gaps.append(.pastUnknown(.channels)) }
         return gaps
     }
 

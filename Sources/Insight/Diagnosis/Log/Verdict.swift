@@ -57,12 +57,13 @@ package struct Verdict: Sendable {
 
     /// The gaps that rule out calling the broker healthy. Those that will not go away by themselves come first.
     package var blindSpots: [Gap] {
-        notChecked.filter { $0.isEssential && !$0.isInProgress } + notChecked.filter(\.isInProgress)
+        let gaps = notChecked.filter(\.isEssential)
+        return gaps.filter { !$0.isInProgress } + gaps.filter(\.isInProgress)
     }
 
     /// Whether all that is missing has only just been requested, so that the health will soon be known.
     package var isChecking: Bool {
-        !blindSpots.isEmpty && blindSpots.allSatisfy { $0.awaitsFirstResponses || $0 == .clientsUnread }
+        !blindSpots.isEmpty && blindSpots.allSatisfy(\.awaitsFirstResponses)
     }
 
     package var health: Health {

@@ -127,10 +127,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// The queues whose messages would seem to stand still while the list of queues repeats itself.
     private static func queuesOfRepeatedList(_ facts: Facts) -> [Suspect] {
-        let isOutdated = facts.observed.repeats.isOutdated(.queues)
+        let isContradicted = facts.observed.repeats[.queues]?.age == .contradicted
         return facts.queues.compactMap { queue in
-            // Parked messages are common, so their queues are read only if the list is known to be old.
-            let isInDoubt = (isOutdated ? queue.latest.total : queue.latest.unacked) > 0
+            // Parked messages are common, so their queues are not read on an idle broker.
+            let isInDoubt = (isContradicted ? queue.latest.total : queue.latest.unacked) > 0
             guard isInDoubt, let dueAt = dueTime(whileRepeating: .queues, askedAt: queue.record.askedAt, facts) else {
                 return nil
             }
@@ -138,7 +138,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// The channels that would seem to wait for acks or confirms while the list of channels repeats itself.
+    /// The channels that would seem to wait for acks or confirms while their list repeats itself, or is read so rarely
+    /// that its age is unknown.
     private static func channelQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         let waitingChannels = observed.channels.filter { name, channel in
@@ -146,7 +147,14 @@ package enum DetailRequest: Hashable, Sendable, Codable {
                 || observed.uncommitted[name] != nil
         }
         return waitingChannels.keys.sorted().compactMap { name in
-            dueTime(whileRepeating: .channels, askedAt: waitingChannels[name]?.askedAt, facts).map {
+            let history = waitingChannels[name]?.history ?? Timeline()
+            let askedAt = waitingChannels[name]?.askedAt
+            let seemsStalled = max(history.stalledFor, history.unchangedFor) >= facts.patience
+            if seemsStalled, observed.possibleAge(ofChannel: name) > facts.lag {
+                return ClientQuestion(
+                    request: .channel(name), isUrgent: false, dueAt: (askedAt ?? -.infinity) + facts.periods.recent)
+            }
+            return dueTime(whileRepeating: .channels, askedAt: askedAt, facts).map {
                 ClientQuestion(request: .channel(name), isUrgent: false, dueAt: $0)
             }
         }

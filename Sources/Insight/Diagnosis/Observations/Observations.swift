@@ -9,22 +9,29 @@ struct Observations: Sendable {
         var history = Timeline<StatsSample>()
         /// Whether the broker has been asked for the history that it stores for this object.
         var hasPast = false
-        /// When the object was last requested alone.
-        var askedAt: Seconds?
+        /// Whether that request brought no samples.
+        var lacksSamples = false
+        /// When the object was last requested alone, and when such a request was last answered.
+        var askedAt, answeredAt: Seconds?
     }
 
     struct Connection: Sendable {
         var info: ConnectionInfo
         var channels = Timeline<Int>()
-        /// When the channel count was last requested for this connection alone, and whether the broker has refused that
-        /// request.
-        var countedAt: Seconds?
+        /// The last answer to a request for this connection's channel count, and whether the broker has refused one.
+        var counted: (channels: Int, at: Seconds)?
         var isCountRefused = false
         /// The bytes sent to an MQTT client. They stand in for its deliveries, which the broker does not count.
         var sent = Timeline<Int>()
         /// The connection's AMQP 1.0 links by their IDs, and when they were last requested.
         var links: [[Int]: Timeline<Link>] = [:]
         var askedAt: Seconds?
+
+        /// A repeated answer does not undo a rise that the list has shown since.
+        mutating func record(channelCount count: Int, at now: Seconds) {
+            if count == counted?.channels { channels.extend(to: now) } else { channels.append(count, at: now) }
+            counted = (count, now)
+        }
     }
 
     /// The maximum difference in age between the figures of one response, counted in the broker's statistics intervals.
@@ -45,6 +52,9 @@ struct Observations: Sendable {
     private(set) var failures: [Source: String] = [:]
     private(set) var overdue: [Source] = []
     private(set) var repeats = RepeatedLists()
+    /// The time for which the last stored answer of each list is known to be fresh. Even a new answer may have been
+    /// cached for another client, at any time since Warren's previous request.
+    private var freshAsOf: [Source: Seconds] = [:]
     private var firstReadAt: [Source: Seconds] = [:]
     private(set) var detailFailure: (reason: String, at: Seconds)?
     private(set) var startedAt: Seconds?
@@ -93,18 +103,33 @@ struct Observations: Sendable {
     /// Stores a reading and adds its figures to the histories. If it is a list, also notes when that list was read, and
     /// clears the list's last failure.
     mutating func record(_ reading: Reading, at now: Seconds) {
+        let previousReadAt = reading.source.flatMap { readAt[$0] }
         if let source = reading.source {
             readAt[source] = now
             firstReadAt[source] = firstReadAt[source] ?? now
             failures[source] = nil
             startedAt = startedAt ?? now
         }
+        guard traits.has(.delayedStatistics) else { return store(reading, at: now) }
         switch repeats.record(reading, at: now, lag: lag) {
         case .new: store(reading, at: now)
         case .unchanged: store(withNewestObjects(reading), at: now)
         // The histories end at the first of these answers, so no time passes in them.
-        case .contradicted: break
+        case .contradicted: return
         }
+        if let source = reading.source { freshAsOf[source] = min(now, (previousReadAt ?? now) + lag) }
+    }
+
+    /// By how much an object's history may overstate a standstill, because its last sample may be older than it is
+    /// dated. `answeredAt` is when the object was last read alone, which is always fresh.
+    func possibleAge(of history: Timeline<StatsSample>, in source: Source, answeredAt: Seconds?) -> Seconds {
+        guard let listFreshAsOf = freshAsOf[source] else { return 0 }
+        return max(0, history.end - max(listFreshAsOf, answeredAt ?? -.infinity))
+    }
+
+    func possibleAge(ofChannel name: String?) -> Seconds {
+        guard let channel = name.flatMap({ channels[$0] }) else { return 0 }
+        return possibleAge(of: channel.history, in: .channels, answeredAt: channel.answeredAt)
     }
 
     /// A repeated list in which the objects that have since been read alone have their newer figures.
@@ -164,15 +189,14 @@ struct Observations: Sendable {
         case .channel(let channel):
             record(channel, at: now)
             channels[channel.name]?.askedAt = now
+            channels[channel.name]?.answeredAt = now
         case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
         case .vhostPast(let name, let past):
             // A vhost's history holds only counters, so the message counts in the broker's samples are cleared.
             vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
             vhosts[name.exact]?.hasPast = true
         case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
-        case .channelCount(let name, let count):
-            connections[name]?.channels.append(Self.clamped(count), at: now)
-            connections[name]?.countedAt = now
+        case .channelCount(let name, let count): connections[name]?.record(channelCount: Self.clamped(count), at: now)
         case .links(let name, let links): record(links, ofConnection: name, at: now)
         case .unanswered(let request): record(unanswered: request, at: now)
         }
@@ -202,7 +226,9 @@ struct Observations: Sendable {
         switch request {
         case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
         case .channel(let name): channels[name]?.askedAt = now
-        case .channelPast(let name): channels[name]?.hasPast = true
+        case .channelPast(let name):
+            channels[name]?.hasPast = true
+            channels[name]?.lacksSamples = true
         case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
         case .nodePast(let name): resources[name]?.hasPast = true
         case .writeAheadLog(let name):
@@ -453,14 +479,18 @@ struct Observations: Sendable {
         let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
         channels[name]?.history.prepend(past, at: now) { $0.unacked = max(0, $0.delivered - $0.settled - rejected) }
         channels[name]?.hasPast = true
+        channels[name]?.lacksSamples = past.figures.isEmpty
     }
 
     private mutating func record(_ list: [ConnectionInfo], at now: Seconds) {
         Self.replace(&connections, by: list, key: \.name, new: { Connection(info: $0) }) { connection, info in
             connection.info = info
             // A recent response for this connection alone may be more up to date than the list.
-            let hasNewerCount = now - (connection.countedAt ?? -.infinity) < Self.maxListAge
-            if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
+            let hasNewerCount = now - (connection.counted?.at ?? -.infinity) < Self.maxListAge
+            let hasRisen = info.channels.asCount > (connection.channels.last ?? 0)
+            if info.channels != nil, hasRisen || !hasNewerCount {
+                connection.channels.append(info.channels.asCount, at: now)
+            }
             // The broker does not count the deliveries to an MQTT client, so the bytes sent stand in for them.
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }

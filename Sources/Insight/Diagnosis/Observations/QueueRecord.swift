@@ -33,6 +33,10 @@ struct QueueRecord: Sendable {
     /// has stored.
     private(set) var askedAt: Seconds?
     private(set) var hasPast = false
+    /// Whether that request brought no samples.
+    private(set) var lacksSamples = false
+    /// Since when the broker has refused to show this queue alone; nil if it has not.
+    private(set) var refusedSince: Seconds?
 
     private(set) var consumerCount: Int?
     /// The queue's consumers; nil until they have been read.
@@ -116,6 +120,7 @@ struct QueueRecord: Sendable {
     /// nil if it had no stored samples.
     mutating func record(alone queue: QueueInfo?, past: KeptCounters?, on broker: BrokerTraits, at now: Seconds) {
         askedAt = now
+        refusedSince = queue == nil ? refusedSince ?? now : nil
         // A queue that is watched only through the list of counts is rarely read, so its history has gaps. The broker's
         // samples replace it.
         let isWatchedByCounts = screening != nil
@@ -127,6 +132,7 @@ struct QueueRecord: Sendable {
         if let past { history.prepend(past, at: now) }
         // This is set even if no samples came, so that they are not requested again.
         hasPast = true
+        lacksSamples = past?.figures.isEmpty != false
     }
 
     /// Records the queue's row from the list of counts, and notes when the counts and the number of acks last changed.

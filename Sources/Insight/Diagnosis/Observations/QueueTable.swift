@@ -51,6 +51,19 @@ struct QueueTable: Sendable {
         isScreened ? places[id].flatMap { counts[$0.index].consumers } : records[id]?.consumerCount
     }
 
+    /// The queues that are listed without message counts, and have had none for `grace` or since the start. Temporary
+    /// queues may be gone before their first statistics, and other types of queues may never have any.
+    func withoutDepth(at now: Seconds, grace: Seconds) -> [QueueID] {
+        if isScreened { return counts.contains { $0.ready != nil } ? [] : ids }
+        return records.compactMap { id, record in
+            guard record.info?.messagesReady == nil, !record.isListedAsDown, !record.isExclusive, !record.isAutoDelete,
+                [nil, .classic, .quorum].contains(record.type)
+            else { return nil }
+            let hasNoneSinceStart = record.firstSeen == firstListedAt && record.history.last == nil
+            return hasNoneSinceStart || now - max(record.firstSeen, record.history.end) > grace ? id : nil
+        }
+    }
+
     // MARK: Readings
 
     /// Records all queues with their statistics. The cheaper lists of counts and settings are then no longer needed, so

@@ -9,7 +9,7 @@ struct RepeatedLists: Sendable {
         case new
         /// The same as the last answer, and its witness stands still too.
         case unchanged
-        /// The same as the last answer, although its witness has just moved. It proves nothing.
+        /// The same as the last answer, although it shows traffic or its witness has just moved. It proves nothing.
         case contradicted
     }
 
@@ -24,9 +24,12 @@ struct RepeatedLists: Sendable {
     /// A list is outdated once it has missed this many moves of its witness. The two are sampled at different moments,
     /// so it may miss one at each end of a quiet time.
     private static let movesUntilOutdated = 3
+    private static let maxMoveAge: Seconds = 300
 
     private var answers: [Source: Answer] = [:]
     private var witnesses: [Source: Timeline<[Int]>] = [:]
+    /// The messages in all open vhosts.
+    private var depth = Timeline<Int>()
 
     /// The age of a list's last answer, and when that answer was first given; nil if it has no figures.
     subscript(source: Source) -> (age: Age, since: Seconds)? { answers[source].map { ($0.age, $0.since) } }
@@ -45,9 +48,15 @@ struct RepeatedLists: Sendable {
         }
         let witness = witnesses[source] ?? Timeline()
         let isWitnessMoving = witness.sinceLastChange < lag
-        let missedMoves = witness.rows.count { $0.time > answer.since }
-        answer.age = isWitnessMoving ? .contradicted : .unchanged
-        answer.isOutdated = isWitnessMoving && figures.mustFollowWitness && missedMoves >= Self.movesUntilOutdated
+        // An idle list need not follow the counters, because the traffic may be that of objects that are not listed,
+        // such as short-lived ones. A list of queues must still follow the depth.
+        let isIdleQueueList = source == .queues && !figures.showsTraffic
+        let moves = isIdleQueueList ? depth.rows.map(\.time) : witness.rows.map(\.time)
+        let missedMoves = moves.count { $0 > max(answer.since, now - Self.maxMoveAge) }
+        let mustFollow = figures.showsTraffic || isIdleQueueList
+        // An overloaded broker's witness may be late too, so a list that shows traffic contradicts itself.
+        answer.age = isWitnessMoving || figures.showsTraffic ? .contradicted : .unchanged
+        answer.isOutdated = isWitnessMoving && mustFollow && missedMoves >= Self.movesUntilOutdated
         answers[source] = answer
         return answer.age
     }
@@ -64,8 +73,9 @@ struct RepeatedLists: Sendable {
         // The queues and exchanges of a closed vhost are not listed.
         let vhosts = list.filter { !$0.isClosed }
         let counters = StatsSample(vhosts.compactMap(\.messageStats).reduce(MessageStats()) { $0.adding($1) })
-        let depth = vhosts.reduce(0) { $0 &+ $1.messages.asCount }
-        note([depth, counters.delivered, counters.settled], for: .queues)
+        let messages = vhosts.reduce(0) { $0 &+ $1.messages.asCount }
+        depth.append(messages, at: now)
+        note([messages, counters.delivered, counters.settled], for: .queues)
         note([counters.published], for: .exchanges)
         note(
             [counters.published, counters.accepted, counters.delivered, counters.settled], for: .channels, .connections)
@@ -74,9 +84,8 @@ struct RepeatedLists: Sendable {
     /// What is compared of a list.
     private struct Figures {
         let fingerprint: Int
-        /// Whether a fresh answer would certainly differ after the witness has moved. Idle clients need not, because
-        /// the traffic may be that of clients that are not listed.
-        let mustFollowWitness: Bool
+        /// Whether it has a rate above 0, so that its counters would differ in a fresh answer.
+        let showsTraffic: Bool
 
         /// Nil for a reading without counters.
         init?(_ reading: Reading) {
@@ -84,19 +93,27 @@ struct RepeatedLists: Sendable {
             func isMoving(_ stats: MessageStats?) -> Bool { areMoving(stats?.publish, stats?.deliverGet, stats?.ack) }
             switch reading {
             case .queues(let list) where list.contains(where: { $0.messageStats != nil }):
-                self.init(list) { _ in true }
+                self.init(list) { isMoving($0.messageStats) }
             case .counts(let list) where list.contains(where: { $0.settled != nil }): self.init(list) { _ in false }
             case .vhosts(let list): self.init(list) { isMoving($0.messageStats) }
             case .exchanges(let list): self.init(list) { areMoving($0.publishIn) }
-            case .channels(let list): self.init(list) { isMoving($0.messageStats) }
+            case .channels(let list):
+                // The clients' names are added from another list, and may change while this one is cached.
+                let withoutClients = list.map { listed in
+                    var channel = listed
+                    channel.connectionDetails = nil
+                    return channel
+                }
+                self.init(withoutClients) { isMoving($0.messageStats) }
             case .connections(let list): self.init(list) { areMoving($0.sent) }
             default: return nil
             }
         }
 
-        private init<Item: Hashable>(_ list: [Item], mustFollowWitness: (Item) -> Bool) {
-            fingerprint = list.hashValue
-            self.mustFollowWitness = list.contains(where: mustFollowWitness)
+        private init<Item: Hashable>(_ list: [Item], showsTraffic: (Item) -> Bool) {
+            // The panels and the diagnosis may sort a list differently.
+            fingerprint = list.reduce(0) { $0 &+ $1.hashValue }
+            self.showsTraffic = list.contains(where: showsTraffic)
         }
     }
 }

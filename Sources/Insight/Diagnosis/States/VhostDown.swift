@@ -49,7 +49,7 @@ struct VhostDown: ProblemRule {
     var summary: String { "stopped on \(nodes.listed): its clients are refused there" }
     var size: Double { Double(nodes.count) }
     var evidence: [String] { ["The broker reports the vhost as stopped, although the node is running."] }
-    var outlook: String? { "It stays stopped until it is restarted." }
+    var outlook: String? { "Unless the node is still starting, the vhost stays stopped until it is restarted." }
 
     var remedies: [Remedy] {
         [

@@ -16,10 +16,14 @@ struct FormerLeaders: Sendable {
         followersByLeader[leader, default: []].formUnion(followers)
         // A node that never had a follower cannot have been replaced by one.
         let formerLeaders = followersByLeader.filter { $0.key != leader && !$0.value.isEmpty }
+        var unclaimed = Set(followers)
         return nodes
-            + formerLeaders.map { name, itsFollowers in
+            + formerLeaders.sorted { $0.key < $1.key }.map { name, itsFollowers in
+                // Each follower can be only one of the former leaders.
+                let match = followers.first { unclaimed.contains($0) && !itsFollowers.contains($0) }
+                if let match { unclaimed.remove(match) }
                 var node = NodeInfo(name: name)
-                node.running = !itsFollowers.isSuperset(of: followers)
+                node.running = match != nil
                 return node
             }
     }

@@ -32,7 +32,7 @@ extension QueueLeadership {
     private static func replicas(
         of queue: QueueInfo, _ endpoint: any Inspecting
     ) async throws(EndpointError) -> [ReplicaStatus] {
-        // `changesReplicas` also says whether the broker can list a queue's members.
+        // `BrokerTrait.memberChanges` also says whether the broker can list a queue's members.
         guard queue.type == .quorum, try await endpoint.capabilities().has(.memberChanges),
             let endpoint = endpoint as? any ReplicaInspecting
         else { return [] }

@@ -38,7 +38,7 @@ package enum Resource: Hashable, Sendable {
         case .faults: broker.injectsFaults
         case .timeline: broker.recordsTimeline
         // A broker's own timeline already names the leaders, so ask such a broker only if it also reports the status of
-        // a queue's members, which `changesReplicas` implies.
+        // a queue's members, which `BrokerTrait.memberChanges` implies.
         case .leadership: broker.has(.memberChanges) || !broker.recordsTimeline
         case .declared(let key): key.isSupported(broker)
         default: true

@@ -226,7 +226,7 @@ func unknownAlarms() throws {
         }
     }
     let state = try Fixture.console(monitor: monitor, panel: .nodes)
-    #expect(state.lines[0].contains("nodes 3/3") && state.lines[0].contains("alarms –"))
+    #expect(state.lines[0].contains("nodes 3/3") && state.lines[0].contains("incomplete"))
     #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker has reported no statistics.") })
 }
 

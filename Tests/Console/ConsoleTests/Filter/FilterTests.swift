@@ -171,3 +171,12 @@ func filterErrorInThePanel() throws {
 
     #expect(state.queues.rows.count == 9 && state.queues.filter.isEmpty)
 }
+
+@Test("a filter says that it cannot judge a queue whose figure is unknown, unless another term rules the queue out")
+func filterOnUnknownFigure() throws {
+    let queues = ["orders", "mail"].map { QueueInfo(vhost: "/", name: $0) }
+    var state = try Fixture.console(columns: 120, monitor: Fixture.monitor(queues: queues))
+    _ = state.press("/ord consumers=0".map(Key.character) + [.enter])
+    #expect(state.queues.rows.isEmpty && state.lines[2].contains("1 unknown"))
+    #expect(state.lines.contains { $0.contains("The filter cannot judge 1 queue") })
+}

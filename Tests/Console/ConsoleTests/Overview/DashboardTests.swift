@@ -231,7 +231,16 @@ struct DashboardTests {
         }
         #expect(state.lines[0].contains("✓ no problems"))
         state.receive(at: 130) { $0.overview.value?.ratesMode = "none" }
-        #expect(state.lines[0].contains("  no problem seen"))
+        #expect(state.lines[0].contains("? health unknown"))
+    }
+
+    @Test("a user who sees only its own channels is not told that no channel uses confirms")
+    func ownChannelsOnly() throws {
+        let state = try dashboard(160, 48) {
+            $0.capabilities?.user = EndpointUser(name: "tenant", tags: [.management])
+            $0.channels.value = Page(whole: [])
+        }
+        #expect(state.missing(["needs the monitoring tag", "uses confirms"], in: .confirms) == ["uses confirms"])
     }
 
     @Test("on LavinMQ 2.9.1, which counts only the frames of confirms, nothing is said to wait or to be refused")

@@ -56,7 +56,7 @@ func unknownRates() throws {
     let monitor = Fixture.monitor({ $0.overview.value?.ratesMode = "none" }, queues: [Fixture.stalled(ready: 20)])
     let state = try Fixture.console(columns: 120, monitor: monitor)
     #expect(!state.queues.rows[0].isUrgent && state.verdict.notChecked.contains(.statisticsOff))
-    #expect(state.lines[0].contains("no problem seen"))
+    #expect(state.lines[0].contains("? health unknown"))
 }
 
 @Test("the totals over the list of queues are those of its rows")

@@ -180,11 +180,13 @@ import WarrenTerminal
         var state = try ContextFixture.board(Size(columns: 136, rows: 24))
         #expect(
             words(of: "production", on: state).joined(separator: " ")
-                == "production * ok RabbitMQ 4.3.6 3/3 9 9 12 31.2k 212 2100 1950 - 0.0s")
+                == "production * problems RabbitMQ 4.3.6 3/3 9 9 12 31.2k 212 2100 1950 - 0.0s")
         #expect(words(of: "staging", on: state).contains("alarm") && words(of: "staging", on: state).contains("disk"))
         #expect(words(of: "old", on: state).contains("unreachable") && words(of: "lab", on: state).contains("waiting"))
         _ = state.update(.storeSummary(of: "production", ContextFixture.glance()), at: state.now + .seconds(12))
-        #expect(words(of: "lab", on: state).contains("slow") && words(of: "production", on: state).contains("ok"))
+        #expect(words(of: "lab", on: state).contains("slow") && words(of: "production", on: state).contains("problems"))
+        _ = state.update(.storeSummary(of: "lab", ContextFixture.glance()), at: state.now)
+        #expect(words(of: "lab", on: state).contains("up"), "only its nodes were checked")
     }
 
     @Test("a context that fails keeps its last figures, with their age")

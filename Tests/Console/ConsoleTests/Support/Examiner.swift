@@ -67,12 +67,15 @@ struct Examiner {
         }
         let exchanges = (monitor.exchanges.value?.items ?? [ExchangeInfo(vhost: "/", name: "")]).map { listed in
             var exchange = listed
-            exchange.publishIn = count(listed.publishIn)
+            exchange.publishIn = count(listed.publishIn) ?? Measured(0, rate: 0)
             exchange.publishOut = count(listed.publishOut)
             return exchange
         }
         var vhost = VhostInfo(name: "/")
-        vhost.messageStats = count(overview.messageStats)
+        // The overview's other counters have nothing to do with the queues, whose list they would contradict.
+        vhost.messageStats = MessageStats()
+        vhost.messageStats?.dropUnroutable = count(overview.messageStats.dropUnroutable)
+        vhost.messageStats?.returnUnroutable = count(overview.messageStats.returnUnroutable)
         let wiring = monitor.wiring.value
         let consumers = queues.flatMap { queue in
             (wiring?.consumers(of: queue) ?? queue.consumerDetails ?? []).map { listed in

@@ -137,6 +137,8 @@ enum Fixture {
             node.memUsed = 212 << 20
             node.memLimit = 1 << 30
             node.diskFree = 41 << 30
+            node.memAlarm = false
+            node.diskFreeAlarm = false
             return node
         }
     }

@@ -152,7 +152,7 @@ extension PanelContext {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
         let waitingSince = max(since, line.sampledAt ?? since)
         if now - waitingSince > ContextLine.maxAge { return .slow }
-        guard line.isCurrent, !verdict.notChecked.contains(.notRead) else { return line.health }
+        guard line.isCurrent, verdict.health == .problems || !verdict.isChecking else { return line.health }
         return switch verdict.health {
         case .healthy: .healthy
         case .problems: .problems

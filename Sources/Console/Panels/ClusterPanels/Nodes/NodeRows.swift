@@ -209,7 +209,8 @@ package enum NodeWords {
             return "in maintenance: it accepts no clients, and its quorum members are stopped."
         }
         if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
-        return node.reportsAlarms ? "up, no alarm." : "up; the broker has reported no statistics."
+        if node.reportsAlarms { return "up, no alarm." }
+        return node.memUsed == nil ? "up; the broker has reported no statistics." : "up; its alarms are unknown."
     }
 }
 

@@ -32,6 +32,7 @@ struct WhyView {
             guard let gap = state.verdict.notChecked.first(where: { $0.ref == ref }) else { return nil }
             box = TitledBox("Not checked: \(gap.subject)", isFocused: true)
             add("\(gap.reason.capitalizedFirst). A problem there would go unnoticed.")
+            if let advice = gap.advice { add(advice.capitalizedFirst + ".") }
             return
         }
         let problem = line.problem

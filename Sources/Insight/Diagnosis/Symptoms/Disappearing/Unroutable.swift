@@ -78,9 +78,10 @@ struct Unroutable: ProblemRule {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
         guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
-        let exchanges = facts.observed.exchanges.values.filter {
-            $0.info.vhost.exact == name.exact && ($0.history.last?.published ?? 0) > 0
-        }
+        let allExchanges = facts.observed.exchanges.values.filter { $0.info.vhost.exact == name.exact }
+        let exchanges = allExchanges.filter { ($0.history.last?.published ?? 0) > 0 }
+        // Without the exchanges' counters, a loss cannot be told from events that are dropped on purpose.
+        if exchanges.isEmpty, allExchanges.contains(where: { isOptional($0.info, facts) }) { return [] }
         guard isReadyToReport(on: exchanges, over: window, facts) else { return [] }
         let loss = Loss(
             vhost: vhost, counter: counter, rate: rate, window: window,

@@ -23,7 +23,7 @@ struct Unconfirmed: ProblemRule {
             }
             // For how long the channel has had unconfirmed publishes without getting any confirm.
             let sinceLastConfirm = channel.history.map(\.accepted).unchangedFor
-            let seconds = min(waitHistory.span, sinceLastConfirm)
+            let seconds = min(waitHistory.span, sinceLastConfirm) - facts.observed.possibleAge(ofChannel: name)
             // Ignore a publisher that goes on publishing. It gets no confirms because its messages are refused, and it
             // is not waiting.
             let unconfirmedCount = channel.info.messagesUnconfirmed ?? 0

@@ -57,6 +57,16 @@ struct ConnectionChurn: ProblemRule {
         ]
     }
 
+    /// Whether the broker steadily counts new connections, although the lists show none of them.
+    static func hasUnseenVisitors(_ facts: Facts) -> Bool {
+        let observed = facts.observed
+        let created = observed.connectionsCreated
+        guard observed.seesAllClients, created.span >= facts.lag else { return false }
+        let window = min(created.span, facts.periods.recent)
+        let isSteady = created.rises(over: window) && created.rate(over: window) >= minAnonymousRate / hysteresis
+        return isSteady && observed.turnover.values.allSatisfy { $0.visits.isEmpty && !$0.hasNewcomer }
+    }
+
     /// The vhosts in which a client may be opening a connection for each message: over two thirds of the publishes come
     /// from no listed channel, and there are enough of them to explain half of the new connections. `rate` in the
     /// result is the number of those publishes per second.

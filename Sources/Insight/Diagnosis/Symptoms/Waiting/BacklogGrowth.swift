@@ -75,6 +75,9 @@ struct UnackedSurplus: Sendable {
     private static let minHoldTime: Seconds = 1
     /// If the number of unacked messages has fallen from a similar level this often, the consumers work in batches.
     private static let minBatches = 3
+    /// The number of held messages varies widely, so fewer samples than this can rise by chance. A busy broker is read
+    /// less often, and then needs a longer period.
+    private static let minSamples = 10
 
     /// For how long the consumers have held unacked messages without a break.
     let seconds: Seconds
@@ -91,6 +94,7 @@ struct UnackedSurplus: Sendable {
         let unacked = queue.history.map(\.unacked)
         let growthPeriod = periods.forTrends.first {
             (unacked.growth(over: $0) ?? 0) >= Self.minGrowth && queue.settled.rises(over: $0)
+                && queue.history.values(from: $0).count >= Self.minSamples
         }
         let keepsGrowing =
             wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0

@@ -97,7 +97,7 @@ struct NodesBox: BoxView {
             let nameColumn = area.column + signWidth
             canvas.put(names[index], role, column: nameColumn, row: area.row, cell: nameWidth, alignsRight: false)
             let pen = nameColumn + nameWidth + gapAfterName
-            guard isHealthy, node.reportsAlarms else {
+            guard isHealthy, node.reportsAlarms || node.memUsed != nil else {
                 let alarm = NodeRows.Alarm.all(of: node).first?.title
                 let shortStatus = isHealthy ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
                 let status = isWide ? NodeWords.text(node, context) : shortStatus
