@@ -228,9 +228,10 @@ let tests: [Target] = [
     test(
         "Insight/MonitorTests",
         [
-            "Basics", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "Recording",
-            "Reports", "Terminal", "TestSupport",
-        ]),
+            "Audit", "Basics", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient",
+            "ManagementModel",
+            "Monitor", "Proxy", "Recording", "Reports", "Terminal", "TestSupport", "Topology",
+        ], exclude: ["Answers"]),
     test(
         "Lab/DrillsTests",
         [

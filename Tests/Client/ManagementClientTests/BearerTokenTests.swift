@@ -2,6 +2,7 @@ import Foundation
 import Synchronization
 import Testing
 import WarrenManagementModel
+import WarrenTestSupport
 
 @testable import WarrenManagementClient
 

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 import WarrenManagementModel
+import WarrenTestSupport
 
 @testable import WarrenManagementClient
 

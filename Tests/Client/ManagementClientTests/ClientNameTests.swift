@@ -1,6 +1,7 @@
 import Testing
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenTestSupport
 
 /// The names of clients come from the list of connections.
 @Suite(.timeLimit(.minutes(10))) struct ClientNameTests {

@@ -2,6 +2,7 @@ import Foundation
 import Testing
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenTestSupport
 
 /// Makes every call of an endpoint against hostile servers.
 @Suite(.timeLimit(.minutes(10))) struct HostileEndpointTests {

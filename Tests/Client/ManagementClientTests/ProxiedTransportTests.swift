@@ -3,6 +3,7 @@ import NIOSSL
 import Testing
 import WarrenManagementModel
 import WarrenProxy
+import WarrenTestSupport
 
 @testable import WarrenManagementClient
 

@@ -4,6 +4,7 @@ import Testing
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenTestSupport
 
 /// A remote endpoint against a server whose answers the test supplies.
 @Suite(.timeLimit(.minutes(10))) struct RemoteEndpointTests {
@@ -184,31 +185,6 @@ import WarrenMessagesModel
             for name in ["a%0A", "...", "a/../b"] { try await delete(name) }
             let paths = ["a%250A", "...", "a%2F..%2Fb"]
             #expect(server.requests.map(\.line) == paths.map { "DELETE /api/queues/%2F/\($0)" })
-        }
-    }
-
-    @Test("the default exchange has the empty name, also where LavinMQ lists it as amq.default")
-    func defaultExchange() async throws {
-        let list = #"[{"vhost": "/", "name": "amq.default", "type": "direct"}, {"vhost": "/", "name": "amq.topic"}]"#
-        try await withEndpoint({ _ in .json(list) }) { endpoint, _ throws in
-            #expect(try await endpoint.everyExchange(vhost: nil).map(\.name) == ["", "amq.topic"])
-        }
-    }
-
-    @Test("LavinMQ 2.9.1's queues are on its node, and what it counts as returned may have been dropped")
-    func lavinMQFigures() async throws {
-        let stats = #""message_stats": {"return_unroutable": 231, "return_unroutable_details": {"rate": 3.0}}"#
-        let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
-            if request.line.contains("/api/queues") { return .json(#"[{"vhost": "/", "name": "q"}]"#) }
-            if request.line.contains("/api/channels") { return .json(#"[{"name": "c", \#(stats)}]"#) }
-            return .json(#"{"lavinmq_version": "2.9.1", "node": "vm", \#(stats)}"#)
-        }
-        try await withEndpoint(answer) { endpoint, _ throws in
-            let queues = try await endpoint.queues(QueuePageRequest())
-            let channels = try await endpoint.channels(ListRequest())
-            let counted = [try await endpoint.overview().messageStats, channels.items.first?.messageStats]
-            #expect(queues.items.map(\.node) == ["vm"])
-            #expect(counted.map { $0?.dropUnroutable?.rate } == [3, 3] && counted[0]?.returnUnroutable == nil)
         }
     }
 

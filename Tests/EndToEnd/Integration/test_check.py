@@ -92,7 +92,8 @@ def test_a_check_goes_on_without_statistics_that_fail(check, rabbitmq, failing):
         done = check(link.url, "--for", "7", "--format", "json")
     report = json.loads(done.stdout)
     unchecked = {gap["what"] for gap in report["not_checked"]}
-    assert report["error"] is None and "consumers and losses" in unchecked and not unchecked & {"queues", "nodes", "alarms"}, done
+    assert done.returncode != 0 and report["verdict"] != "healthy" and "statistics" in report["error"], done
+    assert "consumers and losses" in unchecked and not unchecked & {"queues", "nodes", "alarms"}, done
 
 
 @pytest.mark.long
@@ -107,7 +108,7 @@ def test_a_check_waits_for_alarms_that_a_node_has_not_reported_and_does_not_call
     with Link(new_rabbitmq("4.3").start().ports["http"][0], route=route) as link:
         done = check(link.url)
     assert done.returncode == exit_code and "cannot be reached" not in done.stderr, done
-    assert ("does not report the alarms of every node" in done.stderr) == (exit_code == 69), done
+    assert ("could not check alarms" in done.stderr) == (exit_code == 69), done
 
 
 def test_a_proxy_that_decodes_slashes_is_named_and_gets_no_request_for_the_wrong_object(binary, rabbitmq):

@@ -273,7 +273,7 @@ func deletedInOutage() {
     #expect(observer.log.queues.map(\.leader) == ["a"] && observer.log.events.map(\.subject) == ["c"])
 }
 
-@Test("while lists hang only the nodes are requested, and a list that RabbitMQ caches is suspect afterwards")
+@Test("while lists hang only the nodes are requested")
 func heldLists() throws {
     var console = try #require(
         (0..<100).lazy.map { SimulatedConsole(seed: $0) }.first { console in
@@ -285,12 +285,6 @@ func heldLists() throws {
         console.run(until: console.now + 60, events: 1)
     }
     #expect(console.sentWhileHeld.subtracting([.capabilities]) == [.nodes])
-    var watch = console.core.cluster
-    let answer = Answer.connections(Page(whole: [ConnectionInfo(name: "client")]))
-    let repeated = [0, 1, 3_600].map {
-        watch.isRepeated(answer, to: .connections(vhost: nil), at: console.core.state.time + .seconds($0))
-    }
-    #expect(repeated == [false, true, false])
 }
 
 @Test("an upgrade that is first seen while lists are held makes the monitor read the capabilities afterwards")

@@ -51,6 +51,7 @@ CALLS = {
     "clear": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [0.6])",
     "stop-app": "rpc:call(N, rabbit, stop, [])",
     "start-app": "rpc:call(N, rabbit, start, [])",
+    "stop-vhosts": "lists:foreach(fun({_, P, _, _}) -> supervisor:terminate_child({rabbit_vhost_sup_sup, N}, P) end, supervisor:which_children({rabbit_vhost_sup_sup, N}))",
     "stall": "lists:foreach(fun({_, P, _, _}) -> sys:suspend(P) end, supervisor:which_children({osiris_server_sup, N}))",
     "unstall": "lists:foreach(fun({_, P, _, _}) -> sys:resume(P) end, supervisor:which_children({osiris_server_sup, N}))",
     "forget": "rpc:call(First, rabbit_db_cluster, forget_member, [N, false])",

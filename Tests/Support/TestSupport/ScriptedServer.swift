@@ -2,18 +2,18 @@ import Foundation
 import Synchronization
 
 /// An HTTP server on a free loopback port. The test supplies every byte of its replies.
-final class ScriptedServer: Sendable {
+package final class ScriptedServer: Sendable {
     /// A received request.
-    struct Request: Sendable {
+    package struct Request: Sendable {
         /// "GET /api/overview".
-        var line: String
+        package var line: String
         /// Header names in small letters.
-        var headers: [String: String]
-        var body: String
+        package var headers: [String: String]
+        package var body: String
     }
 
     /// What to do with a request.
-    enum Reply: Sendable {
+    package enum Reply: Sendable {
         /// Send these bytes and keep the connection.
         case send(String)
         /// The same for bytes that are no text.
@@ -26,12 +26,12 @@ final class ScriptedServer: Sendable {
         case hang
 
         /// A complete reply.
-        static func json(_ body: String, status: Int = 200, headers: String = "") -> Reply {
+        package static func json(_ body: String, status: Int = 200, headers: String = "") -> Reply {
             .send("HTTP/1.1 \(status) X\r\nContent-Length: \(body.utf8.count)\r\n\(headers)\r\n\(body)")
         }
     }
 
-    let port: UInt16
+    package let port: UInt16
     private let listener: Int32
     private let greeting: String
     private let handshake: [(asked: [UInt8], answer: [UInt8])]
@@ -41,15 +41,15 @@ final class ScriptedServer: Sendable {
     private let accepted = Atomic(0)
 
     /// All requests so far.
-    var requests: [Request] { log.withLock { $0 } }
+    package var requests: [Request] { log.withLock { $0 } }
     /// Connections so far, closed ones included.
-    var connectionCount: Int { accepted.load(ordering: .relaxed) }
-    var openConnectionCount: Int { connections.withLock { $0.count } }
-    var url: String { "http://127.0.0.1:\(port)" }
+    package var connectionCount: Int { accepted.load(ordering: .relaxed) }
+    package var openConnectionCount: Int { connections.withLock { $0.count } }
+    package var url: String { "http://127.0.0.1:\(port)" }
 
     /// A server that sends `greeting` to every connection unasked, then answers requests. Before them the client must go
     /// through `handshake`, or its connection is closed.
-    init(
+    package init(
         greeting: String = "", handshake: [(asked: [UInt8], answer: [UInt8])] = [],
         _ answer: @escaping @Sendable (Request) -> Reply
     ) throws {
@@ -74,13 +74,13 @@ final class ScriptedServer: Sendable {
     }
 
     /// Closes everything, which ends the threads.
-    func stop() {
+    package func stop() {
         shutdown(listener, Int32(SHUT_RDWR))
         connections.withLock { for connection in $0 { shutdown(connection, Int32(SHUT_RDWR)) } }
     }
 
     /// Closes the sending half of each connection. A connection counts as open until the client has closed it too.
-    func hangUp() {
+    package func hangUp() {
         connections.withLock { for connection in $0 { shutdown(connection, Int32(SHUT_WR)) } }
     }
 

@@ -1,0 +1,105 @@
+"""The verdict on real RabbitMQs that are set up unusually, or seen with few rights. VerdictTests has the same on recorded answers."""
+import json
+import threading
+
+import pika
+import pytest
+
+from brokers import eventually, run
+
+pytestmark = pytest.mark.long
+on_4_3 = pytest.mark.parametrize("release", ["4.3"], indirect=True)
+
+
+def check(place, *options):
+    done = place.warren("check", "--format", "json", *options)
+    report = json.loads(done.stdout)
+    return done.returncode, report["verdict"], [each["kind"] for each in report["problems"] if each["severity"] != "info"]
+
+
+def hold_messages(place):
+    place.declare("jobs", "classic")
+    place.publish("jobs", 9)
+    place.channel.basic_qos(prefetch_count=3)
+    place.channel.basic_consume("jobs", lambda *_: None)
+
+
+@on_4_3
+def test_a_tenant_is_told_of_health_and_of_the_stuck_consumer_of_another_user(rabbitmq, new_place, release):
+    place = new_place(rabbitmq)
+    place.log_in_as_operator(tags="management")
+    place.configure(patience=15)
+    assert check(place, "--for", 1) == (0, "healthy", [])
+    hold_messages(place)
+    assert check(place, "--for", 60) == (1, "problems", ["stuck-consumer"])
+
+
+@on_4_3
+def test_a_monitoring_user_with_one_vhost_gets_unknown_for_the_whole_broker(binary, rabbitmq, new_place, release):
+    place = new_place(rabbitmq)
+    place.log_in_as_operator()
+    done = run(binary, "check", rabbitmq.url(), "--for", 1, "--format", "nagios", env=place.environment)
+    assert done.returncode == 3 and done.stdout.startswith("WARREN UNKNOWN - could not check "), done
+    place.api("DELETE", "permissions", f"/{place.vhost}")
+    assert run(binary, "queues", "list", rabbitmq.url(), env=place.environment).returncode == 77
+
+
+@on_4_3
+def test_without_statistics_the_health_and_a_filter_by_consumers_are_unknown(new_rabbitmq, new_place, release):
+    place = new_place(new_rabbitmq(release, "--config=management_agent.disable_metrics_collector = true").start())
+    place.declare("jobs", "classic")
+    assert check(place, "--for", 1) == (69, "unknown", [])
+    listed = place.warren("queues", "list", "--filter", "consumers=0")
+    assert listed.returncode == 69 and "cannot judge 1 queue" in listed.stderr, listed
+
+
+@on_4_3
+def test_a_stopped_vhost_is_critical_also_under_another_product_name(new_rabbitmq, new_place, release):
+    broker = new_rabbitmq(release, "--config=product.name = Tanzu RabbitMQ", "--config=product.version = 1.5.0").start()
+    place = new_place(broker)
+    assert "RabbitMQ 4.3" in place.warren("snapshot").stdout
+    place.connection.close()
+    broker.order("stop-vhosts 1")
+    with pytest.raises(pika.exceptions.AMQPError):
+        pika.BlockingConnection(pika.URLParameters(place.uri))
+    assert check(place, "--for", 0) == (1, "problems", ["vhost-down"])
+
+
+@on_4_3
+def test_cached_lists_neither_blame_a_working_consumer_nor_hide_a_stuck_one(new_rabbitmq, new_place, release):
+    place = new_place(new_rabbitmq(release, "--config=management.db_cache_multiplier = 500000").start())
+    place.configure(patience=20)
+    hold_messages(place)
+    place.declare("mail", "classic")
+    place.publish("mail", 5000)
+    is_over = threading.Event()
+
+    def work():
+        with pika.BlockingConnection(pika.URLParameters(place.uri)) as connection:
+            channel = connection.channel()
+            channel.basic_qos(prefetch_count=5)
+            for delivery, _, _ in channel.consume("mail"):
+                if is_over.wait(0.2):
+                    return
+                channel.basic_ack(delivery.delivery_tag)
+
+    threading.Thread(target=work, daemon=True).start()
+    try:
+        eventually(lambda: place.api("GET", "queues", "/mail").get("message_stats", {}).get("ack", 0) > 50, "statistics")
+        report = json.loads(place.warren("check", "--format", "json", "--for", 60, "--timeout", 1).stdout)
+    finally:
+        is_over.set()
+    assert [each["objects"][0]["name"] for each in report["problems"]] == ["jobs"], report
+    assert {"what": "channels", "why": "the broker repeats an old list"} in report["not_checked"], report
+
+
+@pytest.mark.parametrize("release", ["3.13"], indirect=True)
+@pytest.mark.parametrize("policy", [{"max-length": 99}, {"delivery-limit": 5}])
+def test_the_audit_reports_the_loss_by_a_negative_delivery_limit(rabbitmq, new_place, release, policy):
+    place = new_place(rabbitmq)
+    place.policy("limit", "jobs", policy)
+    place.declare("jobs", "quorum", delivery_limit=-1)
+    place.publish("jobs", 1)
+    place.read("jobs", 1, "requeue")
+    assert place.take("jobs") == []
+    assert "negative delivery limit" in " ".join(place.warren("audit").stdout.split())
