@@ -39,7 +39,7 @@ def type_check(module, sysroot):
             options.append(option)
     done = subprocess.run([
         module["executable"], "-typecheck", "-module-name", module["moduleName"], "-I", module["importPath"], *options,
-        "-sysroot", sysroot, "-module-cache-path", f"{sysroot}.cache", *module["sources"]])
+        "-sdk", sysroot, "-module-cache-path", f"{sysroot}.cache", *module["sources"]])
     print(f"{module['moduleName']}: {'FAILED' if done.returncode else 'ok'}", flush=True)
     return done.returncode == 0
 
