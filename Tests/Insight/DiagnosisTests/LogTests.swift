@@ -84,10 +84,12 @@ import WarrenManagementModel
         #expect(
             try Watch(minutes: 1) { $0.nodes = [NodeReport(NodeInfo(name: "mq"), state: .running)] }.verdict.notChecked
                 == [.alarmsUnknown])
+        // A scene has no samples of the past.
+        let gaps = try Watch(minutes: 1, stuck).verdict.notChecked
         #expect(
-            try Watch(minutes: 1, stuck).verdict.notChecked == [
-                .observedBriefly(["/": 1], ids: [QueueID(vhost: "/", name: "payments")])
-            ])
+            gaps.starts(with: [
+                .observedBriefly(["/": 1], ids: [QueueID(vhost: "/", name: "payments")]), .pastUnknown(.queues),
+            ]))
     }
 
     @Test("the messages of an AMQP 1.0 link are counted by the link, and dead letters are not counted")

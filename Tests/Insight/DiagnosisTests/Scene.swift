@@ -21,13 +21,15 @@ struct Scene {
     /// Seconds since the first look.
     let time: Int
     var nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
-    var overview: Fields = [:]
+    var overview: Fields = ["message_stats": .object(["publish": 0])]
     var vhostCounts: [String: Int] = [:]
     var policies: [PolicyInfo] = []
     /// They replace the empty lists that a scene has otherwise, and may be failures.
     var readings: [Reading] = []
     private var queues: [Fields] = []
-    private var exchanges: [Fields] = [["vhost": "/", "name": "", "type": "direct"]]
+    private var exchanges: [Fields] = [
+        ["vhost": "/", "name": "", "type": "direct", "message_stats": .object(["publish_in": 0])]
+    ]
     private var bindings: [BindingInfo] = []
     private var consumers: [Fields] = []
     private var channels: [Fields] = []
@@ -145,7 +147,7 @@ struct Scene {
     mutating func connection(_ name: String, client: String? = nil, more: Fields = [:]) {
         connections.append(
             [
-                "vhost": "/", "name": .string(name), "user": "app", "protocol": "AMQP 0-9-1",
+                "vhost": "/", "name": .string(name), "user": "app", "protocol": "AMQP 0-9-1", "send_oct": 0,
                 "client_properties": .object(["connection_name": .string(client ?? name)]),
             ] + more)
     }

@@ -272,15 +272,14 @@ package enum Gap: Hashable, Sendable, Codable {
         if !refusedQueues.isEmpty { gaps.append(.progressUnknown(Queues(Array(refusedQueues.keys)))) }
         // RabbitMQ leaves out the counters of idle objects, so their absence counts only if there is traffic.
         guard facts.queues.contains(where: { $0.published.rises(over: facts.periods.recent) }) else { return gaps }
-        let lists: [(Source, haveFigures: [Bool])] = [
+        let lists: [(source: Source, haveFigures: [Bool])] = [
             (.overview, [observed.overview?.messageStats.publish != nil]),
             (.vhosts, observed.vhosts.values.map { $0.history.last != nil }),
             (.exchanges, observed.exchanges.values.map { $0.info.publishIn != nil }),
             (.connections, observed.connections.values.map { $0.info.channels != nil || $0.info.sent != nil }),
             (.channels, observed.channels.values.map(\.info.hasFigures)),
         ]
-        return gaps
-            + lists.filter { !$0.haveFigures.isEmpty && !$0.haveFigures.contains(true) }.map { .withoutFigures($0.0) }
+        return gaps + listsWithNone(lists).map(Gap.withoutFigures)
     }
 
     /// The gaps for the objects that have not been read yet, or not for long enough.
@@ -308,10 +307,16 @@ package enum Gap: Hashable, Sendable, Codable {
         guard observed.traits.has(.keptCounters), facts.hasCounters, facts.observedFor < facts.periods.long else {
             return []
         }
-        var gaps: [Gap] = []
-        if observed.queues.records.values.contains(where: \.lacksSamples) { gaps.append(.pastUnknown(.queues)) }
-        if observed.channels.values.contains(where: \.lacksSamples) { gaps.append(.pastUnknown(.channels)) }
-        return gaps
+        // A single object may have none because it is new or has just closed.
+        return listsWithNone([
+            (.queues, observed.queues.records.values.filter(\.hasPast).map { !$0.lacksSamples }),
+            (.channels, observed.channels.values.filter(\.hasPast).map { !$0.lacksSamples }),
+        ]).map(Gap.pastUnknown)
+    }
+
+    /// The lists that have objects, of which none has the figures in question.
+    private static func listsWithNone(_ lists: [(source: Source, haveFigures: [Bool])]) -> [Source] {
+        lists.filter { !$0.haveFigures.isEmpty && !$0.haveFigures.contains(true) }.map(\.source)
     }
 
     /// The gaps for the losses that the broker's figures cannot show.

@@ -227,7 +227,9 @@ struct DashboardTests {
         state.receive(at: 125) { monitor in
             monitor.exchanges.value = nil
             monitor.overview.value?.messageStats.dropUnroutable = nil
-            monitor.queues.value = Page(whole: [Fixture.stub("calm")])
+            monitor.queues.value = Page(whole: [
+                Fixture.queue("calm", "classic", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 1)
+            ])
         }
         #expect(state.lines[0].contains("✓ no problems"))
         state.receive(at: 130) { $0.overview.value?.ratesMode = "none" }

@@ -56,6 +56,9 @@ struct Examiner {
                     ? max(ready / 100 + 1, ready - Int(min(growth * ago, 1e9))) : ready
                 queue.messages = queue.messages.map { $0 &- ready &+ (queue.messagesReady ?? 0) }
                 stats.publish?.value = (stats.deliverGet?.value ?? 0) + (queue.messagesReady ?? 0)
+                // Until the backlog began to grow, messages came only as fast as they were delivered.
+                let deliveryRate = stats.deliverGet?.rate
+                if growth * ago >= Double(ready) { stats.publish?.rate = deliveryRate }
             }
             queue.messageStats = stats
             return queue
