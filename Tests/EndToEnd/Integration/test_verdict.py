@@ -54,10 +54,11 @@ def test_without_statistics_the_health_and_a_filter_by_consumers_are_unknown(new
 
 
 @on_4_3
-def test_a_stopped_vhost_is_critical_also_under_another_product_name(new_rabbitmq, new_place, release):
+def test_a_stopped_vhost_is_critical_also_under_another_product_name(new_rabbitmq, new_place, release, tmp_path):
     broker = new_rabbitmq(release, "--config=product.name = Tanzu RabbitMQ", "--config=product.version = 1.5.0").start()
     place = new_place(broker)
-    assert "RabbitMQ 4.3" in place.warren("snapshot").stdout
+    place.warren("queues", "list", "--log-file", tmp_path / "log", "--log-level", "debug")
+    assert "the broker is RabbitMQ 4.3" in (tmp_path / "log").read_text()
     place.connection.close()
     broker.order("stop-vhosts 1")
     with pytest.raises(pika.exceptions.AMQPError):
