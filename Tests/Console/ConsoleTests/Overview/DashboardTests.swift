@@ -242,7 +242,10 @@ struct DashboardTests {
             $0.capabilities?.user = EndpointUser(name: "tenant", tags: [.management])
             $0.channels.value = Page(whole: [])
         }
-        #expect(state.missing(["needs the monitoring tag", "uses confirms"], in: .confirms) == ["uses confirms"])
+        #expect(
+            state.missing(["needs the monitoring tag", "uses confirms", "Loading"], in: .confirms) == [
+                "uses confirms", "Loading",
+            ])
     }
 
     @Test("on LavinMQ 2.9.1, which counts only the frames of confirms, nothing is said to wait or to be refused")

@@ -219,7 +219,9 @@ struct AttentionBox: BoxView {
             return [(state.monitor.isRecorded ? "This recording has no diagnosis." : "Checking …", .dim)]
         }
         if verdict.health == .unknown {
-            return [verdict.isChecking ? ("Checking …", .dim) : ("Health unknown.", .text)]
+            // The remarks are left out if they do not fit, so this names the first gap itself.
+            let reason = verdict.blindSpots.first.map { ": could not check " + $0.subject } ?? ""
+            return [verdict.isChecking ? ("Checking …", .dim) : ("Health unknown\(reason).", .text)]
         }
         let isAllClear = verdict.notChecked.isEmpty && verdict.muted.isEmpty && state.monitor.status == .live
         return isAllClear ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
@@ -234,7 +236,7 @@ struct AttentionBox: BoxView {
             // The reason is long, so it is added only if little else shares the line.
             let showsReason = gaps.count == 1 && verdict.muted.isEmpty
             let subjects = gaps.map { gap in showsReason ? "\(gap.subject) (\(gap.reason))" : gap.subject }
-            texts.append("not checked: " + subjects.joined(separator: ", "))
+            texts.append("not checked: " + subjects.joined(separator: "; "))
         }
         if !verdict.muted.isEmpty { texts.append("\(verdict.muted.count.grouped) muted") }
         if verdict.notes.count > 1 {

@@ -45,7 +45,6 @@ struct ConfirmsBox: BoxView {
 
         var lines = [counts(width: size.columns)]
         if size.rows >= wantedRows, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
-        if size.rows >= wantedRows, monitor.ownerOfTotals != nil { lines.append([("needs the monitoring tag", .dim)]) }
         let chartRows = max(1, size.rows - lines.count)
         drawRateChart(rows: 0..<chartRows, &canvas)
         for (offset, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + offset) }
@@ -82,6 +81,10 @@ struct ConfirmsBox: BoxView {
     /// The counts of publishes that await a confirm, channels whose confirms are late, and refused publishes. If they
     /// do not all fit, the warnings come first.
     private func counts(width: Int) -> [Phrase] {
+        if state.monitor.ownerOfTotals != nil {
+            let explanation = "waiting: needs the monitoring tag"
+            return [(explanation.count <= width ? explanation : "waiting: unknown", .dim)]
+        }
         guard let summary else { return [(state.monitor.channels.placeholderText ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {
             // Only on LavinMQ is the count missing.
