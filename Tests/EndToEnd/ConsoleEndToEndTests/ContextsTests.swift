@@ -60,7 +60,7 @@ struct ContextsTests {
         #expect(try !terminal.screen().joined().contains("noise"))
         try await run("context", in: terminal, until: "no login")
         try await terminal.wait(for: "the figures of production, while another context hangs") { screen in
-            screen.contains { $0.contains(/production +ok .* 3\b/) }
+            screen.contains { $0.contains(/production +up .* 3\b/) }
                 && screen.contains { $0.contains(/hanging +(waiting|slow)/) }
         }
         try terminal.press("G", "Enter")
