@@ -191,7 +191,8 @@ extension Header {
         guard state.verdict.isChecking else {
             return Piece(text: isShort ? "? unknown" : "? health unknown", role: .text)
         }
-        return isShort ? nil : Piece(text: state.monitor.isRecorded ? "not checked" : "checking …", role: .dim)
+        guard !isShort else { return nil }
+        return Piece(text: state.monitor.isRecorded ? "not checked" : "checking …", role: .dim)
     }
 
     /// The status at the right end of the header. It says whether the data is live and, if not, how old it is. In a
