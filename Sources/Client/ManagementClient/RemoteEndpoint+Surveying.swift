@@ -12,10 +12,10 @@ extension RemoteEndpoint: Surveying {
 
     /// Reads a queue with its recent samples (`GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`).
     package func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters) {
-        let answer: QueueWithSamples = try await get(
+        let answer: WithSamples<QueueInfo> = try await get(
             Self.path("queues", id) + Self.samplesQuery("lengths", "msg_rates"), Self.title("queue", id),
             tag: "management")
-        var queue = answer.queue
+        var queue = answer.object
         if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
         return (queue, answer.samples.counters)
     }
@@ -32,10 +32,10 @@ extension RemoteEndpoint: Surveying {
         let roomForNamesakes = ids.count
         let pageSize = min(ids.count + roomForNamesakes, EndpointCapabilities.largestPage)
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
-        let page: Page<QueueWithSamples> = try await get(
+        let page: Page<WithSamples<QueueInfo>> = try await get(
             "/api/queues" + Self.samplesQuery("lengths", "msg_rates") + paging, "the history of the queues",
             tag: "management")
-        return page.items.filter { ids.contains($0.queue.id) }.map { ($0.queue, $0.samples.counters) }
+        return page.items.filter { ids.contains($0.object.id) }.map { ($0.object, $0.samples.counters) }
     }
 
     /// A percent-encoded regular expression for as many of the queues' names as fit into ``maxFilterLength``.
@@ -69,7 +69,16 @@ extension RemoteEndpoint: Surveying {
 
     /// Reads a vhost's recent samples (`GET /api/vhosts/NAME` with `msg_rates_age`).
     package func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters {
-        try await past("/api/vhosts/\(name.percentEncoded)", "vhost '\(name)'", tag: "administrator")
+        if try await capabilities().user?.has(.administrator) != false {
+            return try await past("/api/vhosts/\(name.percentEncoded)", "vhost '\(name)'", tag: "administrator")
+        }
+        // Only an administrator may read a single vhost, but the list has the same samples.
+        let vhosts: [WithSamples<VhostName>] = try await get(
+            "/api/vhosts" + Self.samplesQuery("msg_rates"), "the history of the vhosts", tag: "management")
+        guard let vhost = vhosts.first(where: { $0.object.name.exact == name.exact }) else {
+            throw .notFound("vhost '\(name)'")
+        }
+        return vhost.samples.counters
     }
 
     /// Reads a node's recent samples (`GET /api/nodes/NAME` with `node_stats_age`).
@@ -133,14 +142,19 @@ extension RemoteEndpoint: Surveying {
     }
 }
 
-private struct QueueWithSamples: Decodable {
-    let queue: QueueInfo
+private struct WithSamples<Object: Decodable & Sendable>: Decodable {
+    let object: Object
     let samples: Samples
 
     init(from decoder: any Decoder) throws {
-        queue = try QueueInfo(from: decoder)
+        object = try Object(from: decoder)
         samples = try Samples(from: decoder)
     }
+}
+
+/// The name is missing while a vhost is being deleted (findings/vhost-listed-without-name.sh).
+private struct VhostName: Decodable {
+    let name: String?
 }
 
 extension KeptCounters {

@@ -1,6 +1,8 @@
 """The verdict on real RabbitMQs that are set up unusually, or seen with few rights. VerdictTests has the same on recorded answers."""
+import concurrent.futures
 import json
 import threading
+import time
 
 import pika
 import pytest
@@ -104,3 +106,24 @@ def test_the_audit_reports_the_loss_by_a_negative_delivery_limit(rabbitmq, new_p
     place.read("jobs", 1, "requeue")
     assert place.take("jobs") == []
     assert "negative delivery limit" in " ".join(place.warren("audit").stdout.split())
+
+
+@on_4_3
+def test_a_tenants_first_check_finds_unroutable_messages_from_the_brokers_samples(rabbitmq, new_place, release):
+    """Only an administrator may read a single vhost, so the samples must come from the list."""
+    place = new_place(rabbitmq)
+    place.log_in_as_operator(tags="management")
+    place.channel.exchange_declare("shop", "direct")
+
+    def publish_until(is_done):
+        while not is_done():
+            place.channel.basic_publish("shop", "typo", b"order")
+            place.connection.sleep(0.1)
+
+    # The loss must have lasted for a minute before the check begins.
+    end = time.monotonic() + 70
+    publish_until(lambda: time.monotonic() > end)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        result = pool.submit(check, place)
+        publish_until(result.done)
+    assert result.result() == (1, "problems", ["unroutable"])

@@ -311,6 +311,7 @@ package enum Gap: Hashable, Sendable, Codable {
         return listsWithNone([
             (.queues, observed.queues.records.values.filter(\.hasPast).map { !$0.lacksSamples }),
             (.channels, observed.channels.values.filter(\.hasPast).map { !$0.lacksSamples }),
+            (.vhosts, observed.vhosts.values.filter(\.hasPast).map { !$0.lacksSamples }),
         ]).map(Gap.pastUnknown)
     }
 

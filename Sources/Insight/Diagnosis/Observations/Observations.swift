@@ -195,6 +195,7 @@ struct Observations: Sendable {
             // A vhost's history holds only counters, so the message counts in the broker's samples are cleared.
             vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
             vhosts[name.exact]?.hasPast = true
+            vhosts[name.exact]?.lacksSamples = past.figures.isEmpty
         case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
         case .channelCount(let name, let count): connections[name]?.record(channelCount: Self.clamped(count), at: now)
         case .links(let name, let links): record(links, ofConnection: name, at: now)
@@ -229,7 +230,9 @@ struct Observations: Sendable {
         case .channelPast(let name):
             channels[name]?.hasPast = true
             channels[name]?.lacksSamples = true
-        case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
+        case .vhostPast(let name):
+            vhosts[name.exact]?.hasPast = true
+            vhosts[name.exact]?.lacksSamples = true
         case .nodePast(let name): resources[name]?.hasPast = true
         case .writeAheadLog(let name):
             resources[name]?.writeAheadLog = nil
