@@ -69,7 +69,10 @@ let console: [Target] = [
         ], flags: small),
     module(
         "Console/Panels/ClientPanels",
-        ["Basics", "Changes", "ConsoleKit", "Diagnosis", "ManagementModel", "Monitor", "PanelKit", "Terminal"],
+        [
+            "Basics", "Changes", "ConsoleKit", "Diagnosis", "ManagementModel", "Monitor", "PanelKit", "Terminal",
+            "Topology",
+        ],
         flags: small),
     module(
         "Console/Panels/QueuePanels",

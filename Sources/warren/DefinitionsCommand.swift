@@ -90,18 +90,16 @@ struct DefinitionsCommand: Subcommand {
             let (remote, file) = try source.brokerAndFile(remote, for: .changing)
             try await remote.withEndpoint { endpoint, target in
                 // Without `--yes` the broker is only read, so it may stay locked.
-                if yes { try target.checkAllowed(unlock: unlock) }
-                let request = try await source.request(file: file, vhost: remote.vhost)
-                var comparison = try await request.compare(with: endpoint)
-                try await printDifferencesAndWarnings(of: comparison, at: endpoint)
-                let hasChangesToSend = comparison.sentCount > 0
-                if hasChangesToSend {
-                    guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
-                    try await send(comparison, to: endpoint)
-                    // Do not compare again if the import changed our own login, because the broker may now refuse it.
-                    let changedOwnLogin = comparison.loginWarning != nil
-                    if changedOwnLogin { return print("Imported.") }
-                    comparison = try await request.afterImport.compare(with: endpoint)
+                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: !yes)
+                var comparison = try await source.request(file: file, vhost: remote.vhost).compare(with: endpoint)
+                Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
+                if comparison.sentCount > 0 {
+                    guard case .compared(let newComparison) = try await send(comparison, by: changes) else {
+                        if comparison.loginWarning != nil { return print("Imported.") }
+                        throw Failure(
+                            "imported, but the broker could not be compared again; diff shows the result", .unavailable)
+                    }
+                    comparison = newComparison
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")
                 }
                 // Count the differences that an import would still have to send, and those that no import can remove.
@@ -110,24 +108,18 @@ struct DefinitionsCommand: Subcommand {
             }
         }
 
-        private func printDifferencesAndWarnings(of comparison: DefinitionsComparison, at endpoint: RemoteEndpoint)
-            async throws
+        /// Prints the warnings about an import, and sends it if `--yes` was given.
+        private func send(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws -> MutationResult
         {
-            Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
+            let order = ChangeOrder.importDefinitions(comparison, isFiltered: false)
             if let warning = comparison.loginWarning { Main.warn(warning) }
-            for sentence in try await SideEffects.read(comparison.changes, at: endpoint).sentences {
-                Main.warn(sentence.visible)
-            }
-        }
-
-        private func send(_ comparison: DefinitionsComparison, to endpoint: RemoteEndpoint) async throws {
+            for sentence in try await changes.plan([order]).flatMap(\.radius.effects.sentences) { Main.warn(sentence) }
+            guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
             do {
-                try await comparison.send(
-                    to: endpoint, log: .standard(environment: ProcessInfo.processInfo.environment))
-            } catch let error as EndpointError {
-                throw Failure("\(error.message); it may be partly imported; diff shows the rest", error.failure.status)
+                return try await changes.carryOut(order).get()
             } catch {
-                throw Failure("the action log: \(error.systemReason); diff shows what was sent", .ioError)
+                let caveat = error.isBeforeSending ? "" : "; it may be partly imported; diff shows the rest"
+                throw Failure(error.message + caveat, error.changeStatus)
             }
         }
     }

@@ -232,7 +232,8 @@ extension EndpointError {
     /// The message and exit code with which the program ends.
     var failure: Failure {
         switch self {
-        case .unauthorized, .forbidden: Failure(message, .notPermitted)
+        case .unauthorized, .forbidden, .notPermitted: Failure(message, .notPermitted)
+        case .diskFailed: Failure(message, .ioError)
         case .notBegun: Failure(message, .usage)
         case .refused, .noUsableListener: Failure(message, .no)
         default: Failure(message, .unavailable)

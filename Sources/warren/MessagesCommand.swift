@@ -101,7 +101,7 @@ struct MessagesCommand: Subcommand {
             let acceptsAnyQueue = queue != nil
             let acceptsAnyVhost = acceptsAnyQueue && options.remote.vhost != nil
             let source = RestoreFile(
-                path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
+                path: file, firstLine: fromLine, notes: ActionLog.standard.restoreNotes,
                 savedVhost: acceptsAnyVhost ? nil : savedFrom.vhost,
                 savedQueue: acceptsAnyQueue ? nil : savedFrom.name)
             // Without a target queue, the messages return to their own vhost rather than to that of the context.
@@ -204,13 +204,12 @@ struct MessagesCommand: Subcommand {
         /// The directory for safety copies; nil if none may be made.
         func safetyCopies(of target: RemoteTarget) -> String? {
             if noCopy || target.context?.allowsCopies == false { return nil }
-            return Options.log.copies(of: target.name)
+            return ActionLog.standard.copies(of: target.name)
         }
     }
 
     /// The options and the logic that the `save`, `restore` and `move` subcommands share.
     struct Options: ParsableArguments {
-        static var log: ActionLog { .standard(environment: ProcessInfo.processInfo.environment) }
 
         @Option(
             help: ArgumentHelp(
@@ -270,8 +269,9 @@ struct MessagesCommand: Subcommand {
                 order.count = count ?? order.count
                 order.allowsConversion = consent.allowConversion
                 order.safetyCopies = consent.safetyCopies(of: broker)
-                try broker.checkAllowed(unlock: consent.unlock)
+                let changes = try ShellChanges(at: endpoint, of: broker, unlock: consent.unlock)
                 try otherBroker?.checkAllowed(unlock: consent.unlock)
+                try await changes.checkReadiness(for: order)
                 var destination: MessageMover.Destination?
                 var heading = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
                 if otherBroker != nil || otherVhost != nil {
@@ -282,7 +282,7 @@ struct MessagesCommand: Subcommand {
                     heading += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
                 }
                 // Report earlier moves whose process was killed, before this move is added to the action log.
-                for interruptedMove in try Self.log.claimInterruptedMoves() {
+                for interruptedMove in try ActionLog.standard.claimInterruptedMoves() {
                     Main.warn(interruptedMove.interruption())
                 }
                 let tally: MoveTally
@@ -290,10 +290,10 @@ struct MessagesCommand: Subcommand {
                 // `confirmAndMove` then fails at its question, before it has read any.
                 let canConfirm = yes || LoginPrompt.isAvailable
                 if order.target == .origin, canConfirm {
-                    tally = try await sendBack(order, by: broker.mover, at: endpoint, heading: heading)
+                    tally = try await sendBack(order, changes, by: broker.mover, at: endpoint, heading: heading)
                 } else {
                     tally = try await confirmAndMove(
-                        order, by: broker.mover, at: endpoint, to: destination, heading: heading)
+                        order, changes, by: broker.mover, at: endpoint, to: destination, heading: heading)
                 }
                 printResult(tally, of: order)
                 try failIfIncomplete(tally, of: order)
@@ -308,13 +308,13 @@ struct MessagesCommand: Subcommand {
         /// Plans a move, asks for confirmation, and carries it out. `heading` names the queue and the broker in the
         /// question. `destination` is nil unless the target is in another vhost or on another broker.
         private func confirmAndMove(
-            _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint,
+            _ order: MoveOrder, _ changes: ShellChanges, by mover: MessageMover, at endpoint: RemoteEndpoint,
             to destination: MessageMover.Destination?, heading: String
         ) async throws -> MoveTally {
             let plan = try await mover.plan(order, at: endpoint, to: destination)
             try await confirm(plan, heading: heading)
             return try await runUntilSignal {
-                try await carryOut(order, at: endpoint) { report in
+                try await carryOut(order, changes) { report throws(EndpointError) in
                     // Plan again unless `--yes` skipped the question, because the broker may have changed meanwhile.
                     let currentPlan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
                     return try await mover.move(currentPlan, at: endpoint, to: destination, report: report)
@@ -327,7 +327,9 @@ struct MessagesCommand: Subcommand {
         private func failIfIncomplete(_ tally: MoveTally, of order: MoveOrder) throws {
             if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
             let reachedCountForCertain = tally.moved >= order.count && tally.unsure == 0
-            guard tally.isComplete || reachedCountForCertain else { throw Failure("not all messages were moved", .no) }
+            guard tally.isComplete || reachedCountForCertain else {
+                throw Failure("not all messages were moved", tally.failureStatus)
+            }
         }
 
         /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
@@ -353,7 +355,10 @@ struct MessagesCommand: Subcommand {
         /// Sends dead letters back to the queues in which they failed. Those queues are named in the message headers,
         /// so the messages are normally read before the user gives the final confirmation. But if requeueing them after
         /// a "no" could drop them, all checks and confirmations happen before anything is read.
-        private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, heading: String)
+        private func sendBack(
+            _ order: MoveOrder, _ changes: ShellChanges, by mover: MessageMover, at endpoint: RemoteEndpoint,
+            heading: String
+        )
             async throws -> MoveTally
         {
             var order = order
@@ -380,7 +385,8 @@ struct MessagesCommand: Subcommand {
                 try await confirm(readingPlan, heading: heading)
             }
             return try await runUntilSignal { [order, printedWarnings] in
-                try await readAndSendBack(order, after: printedWarnings, by: mover, at: endpoint, heading: heading)
+                try await readAndSendBack(
+                    order, changes, after: printedWarnings, by: mover, at: endpoint, heading: heading)
             }
         }
 
@@ -399,7 +405,8 @@ struct MessagesCommand: Subcommand {
         /// `order.isReviewed` is set, the user is shown the origins and asked first. Otherwise the user has already
         /// confirmed, and only warnings that are not among `printedWarnings` are printed.
         private func readAndSendBack(
-            _ order: MoveOrder, after printedWarnings: [String], by mover: MessageMover, at endpoint: RemoteEndpoint,
+            _ order: MoveOrder, _ changes: ShellChanges, after printedWarnings: [String], by mover: MessageMover,
+            at endpoint: RemoteEndpoint,
             heading: String
         ) async throws -> MoveTally {
             let countToRead = order.look.count
@@ -417,8 +424,8 @@ struct MessagesCommand: Subcommand {
                         Main.standardError(warning.visible)
                     }
                 }
-                return try await carryOut(listedOrder, at: endpoint) {
-                    try await holder.move(listedOrder, at: endpoint, report: $0)
+                return try await carryOut(listedOrder, changes) { report throws(EndpointError) in
+                    try await holder.move(listedOrder, at: endpoint, report: report)
                 }
             }
             await source.close()
@@ -447,22 +454,23 @@ struct MessagesCommand: Subcommand {
         /// Runs work that holds messages. A signal cancels it, so that they are requeued cleanly.
         private func runUntilSignal(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally
         {
-            // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails
-            // instead, as on a full disk.
-            signal(SIGXFSZ, SIG_IGN)
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
             return try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk, work)
         }
 
-        /// Runs `move`, records it in the action log, and shows the progress that it reports.
+        /// Has the executor carry out an order by means of `move`, which may reach another broker or held messages.
         private func carryOut(
-            _ order: MoveOrder, at endpoint: RemoteEndpoint,
-            _ move: @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws -> MoveTally
+            _ order: MoveOrder, _ changes: ShellChanges,
+            _ move:
+                @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws(EndpointError) ->
+                MoveTally
         ) async throws -> MoveTally {
-            let progress = MoveProgress()
-            let tally = try await Self.log.record(order, at: endpoint.address) {
-                defer { progress.end() }
-                return try await move { progress.show($0) }
+            var change = ChangeOrder.move(order)
+            change.perform = { clients throws(EndpointError) in
+                .moved(try await move { clients.reportProgress(order, $0) }, by: order)
+            }
+            guard case .moved(let tally, _) = try await changes.carryOut(change).get() else {
+                preconditionFailure("the work above has no other result")
             }
             // Print the result now if a signal cancelled the move, because the caller will not get to print it.
             if Task.isCancelled { printResult(tally, of: order) }
@@ -474,7 +482,7 @@ struct MessagesCommand: Subcommand {
 /// Shows the progress of a move at regular intervals.
 final class MoveProgress: Sendable {
     private let line = ProgressLine()
-    private let start = ContinuousClock.now
+    private let start = Mutex(ContinuousClock.now)
     private let shownAt = Mutex(ContinuousClock.now)
 
     /// Shows how many messages have been moved, unless the last update was too recent. The line names `queue` if one is
@@ -483,10 +491,15 @@ final class MoveProgress: Sendable {
         let hasProgress = tally.moved > 0 || tally.waitsFor != nil
         guard hasProgress, shownAt.withLock({ .now - $0 >= line.interval }) else { return }
         shownAt.withLock { $0 = .now }
-        let rate = Int(Double(tally.moved) / ((.now - start) / .seconds(1)))
+        let rate = Int(Double(tally.moved) / ((.now - start.withLock { $0 }) / .seconds(1)))
         let sourceOrRate = queue.map { " from \($0.visible)" } ?? ", \(rate.grouped)/s"
         let waitReason = tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""
         line.show(tally.moved.counting("message") + sourceOrRate + waitReason)
+    }
+
+    func begin() {
+        start.withLock { $0 = .now }
+        shownAt.withLock { $0 = .now }
     }
 
     func end() { line.end() }

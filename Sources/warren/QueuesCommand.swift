@@ -5,7 +5,9 @@ import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenConsoleKit
+import WarrenManagementClient
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
@@ -70,7 +72,9 @@ struct QueuesCommand: Subcommand {
     struct Declare: AsyncParsableCommand, LoggingCommand {
         static let configuration = CommandConfiguration(
             abstract: "Declare queues.", usage: "warren queues declare [<options>] <address> <queue> ...",
-            discussion: "It asks first only if a new queue would change where messages go.")
+            discussion:
+                "A queue that exists with the same settings is left as it is. It asks first only if a new queue would change where messages go."
+        )
         static let helpPage = HelpPage(
             examples: [
                 "warren queues declare localhost orders --type quorum --dead-letter-queue": "orders and orders.dlq"
@@ -93,19 +97,36 @@ struct QueuesCommand: Subcommand {
         @OptionGroup var logging: LogOptions
 
         func run() async throws {
-            try await change.run(on: words, asksAlways: false) { console, id in
-                var order = QueueOrder(id)
-                order.type = type
-                order.hasDeadLetterQueue = deadLetterQueue
-                order.maxLength = maxLength
-                order.messageTTL = messageTTL
-                order.isDurable = !transient
-                order.isAutoDelete = autoDelete
-                order.arguments = arguments
-                do { return try await console.planDeclaration(of: order) } catch let problem as Form.Problem {
-                    throw Failure("\(problem.field.label): \(problem.text)", .usage)
+            try await change.run(on: words, asksAlways: false) { ids, endpoint, _ in
+                let vhosts = try await endpoint.vhosts()
+                guard let vhost = vhosts.first(where: { $0.name.exact == ids[0].vhost.exact }) else {
+                    throw EndpointError.notFound("vhost '\(ids[0].vhost)'")
+                }
+                if vhost.isClosed { throw EndpointError.forbidden("vhost '\(vhost.name)'", tagNeeded: nil) }
+                let broker = try await endpoint.capabilities()
+                do {
+                    return try ids.map { try NewQueue(options(for: $0), among: vhosts, on: broker).order }
+                } catch let problem as NewQueue.Problem {
+                    throw Failure("\(problem.field.rawValue): \(problem.text)", .usage)
                 }
             }
+        }
+
+        private func options(for id: QueueID) throws(Failure) -> NewQueue.Options {
+            var options = NewQueue.Options(id)
+            options.type = type.map(QueueType.init(rawValue:))
+            options.hasDeadLetterQueue = deadLetterQueue
+            options.maxLength = maxLength
+            options.messageTTL = messageTTL
+            options.isDurable = !transient
+            options.isAutoDelete = autoDelete
+            do {
+                options.arguments = try Form.arguments(
+                    arguments.joined(separator: " "), field: .arguments, known: .queueArguments)
+            } catch {
+                throw Failure("--argument: \(error.text)", .usage)
+            }
+            return options
         }
     }
 
@@ -129,15 +150,23 @@ struct QueuesCommand: Subcommand {
         @OptionGroup var logging: LogOptions
 
         func run() async throws {
-            try await change.run(on: words, asksAlways: true) { console, id in
-                try await console.planPurge(of: id, keepingCopy: keepCopy)
+            try await change.run(on: words, asksAlways: true) { ids, _, target in
+                guard keepCopy else { return ids.map(ChangeOrder.purgeQueue) }
+                if target.context?.allowsCopies == false {
+                    throw Failure("the context does not allow copies of messages", .no)
+                }
+                let log = ActionLog.standard
+                return ids.map { id in
+                    let path = "\(log.copies(of: target.name))/\(id.fileName(at: Date())).jsonl"
+                    return QueueCopy(queue: id, path: path, notes: log.restoreNotes).purge
+                }
             }
         }
     }
 
     /// The options and the logic that the `declare` and `purge` subcommands share.
     struct Change: ParsableArguments {
-        typealias Planning = @Sendable (UnattendedConsole, QueueID) async throws -> UnattendedConsole.Plan
+        typealias Orders = ([QueueID], RemoteEndpoint, RemoteTarget) async throws -> [ChangeOrder]
 
         static let wordsHelp = ArgumentHelp(
             "The broker's address, unless --context is given, and then the queues.", valueName: "address-queue")
@@ -152,64 +181,34 @@ struct QueuesCommand: Subcommand {
         /// - Parameters:
         ///   - words: The broker's address and the names of the queues.
         ///   - asksAlways: Whether even a harmless change needs confirmation.
-        ///   - plan: Plans the change to one queue.
-        func run(on words: [String], asksAlways: Bool, _ plan: @escaping Planning) async throws {
+        func run(on words: [String], asksAlways: Bool, _ makeOrders: Orders) async throws {
             let anyNumberOfQueues = words.count
             let operands = try Operands(words, ["QUEUE"], more: anyNumberOfQueues, at: remote, for: .changing)
-            try await operands.remote.withEndpoint { _, target in
-                let defaultDisplay = try DisplayOptions.parse([])
-                var broker = try target.broker(defaultDisplay)
-                if !dryRun {
-                    try target.checkAllowed(unlock: unlock)
-                    // The changes run through a console without a screen, which must not refuse them as locked.
-                    broker.settings.lock = .open
-                }
+            try await operands.remote.withEndpoint { endpoint, target in
+                let changes = try ShellChanges(at: endpoint, of: target, unlock: unlock, isDryRun: dryRun)
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
-                let risk = "a copy may have messages that are still in their queue"
-                try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk) { [broker] in
-                    try await planAndCarryOut(for: queues, on: broker, asksAlways: asksAlways, plan)
-                }
+                let plans = try await changes.plan(makeOrders(queues, endpoint, target))
+                let shownPlans = plans.filter { dryRun || asksAlways || !$0.radius.isHarmless }
+                if dryRun || yes { shownPlans.forEach(changes.show) } else { try await confirm(shownPlans, changes) }
+                if dryRun { return Main.warn("this was a dry run, so nothing was changed") }
+                try await changes.carryOut(plans, risk: "a copy may have messages that are still in their queue")
             }
         }
 
-        private func planAndCarryOut(
-            for queues: [QueueID], on broker: ConsoleBroker, asksAlways: Bool, _ makePlan: Planning
-        ) async throws {
-            let console = UnattendedConsole(
-                broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
-            defer { console.close() }
-            do {
-                var plans: [UnattendedConsole.Plan] = []
-                for queue in queues { plans.append(try await makePlan(console, queue)) }
-                try await confirm(plans, of: queues, on: broker.endpoints[0].address, asksAlways: asksAlways)
-                if dryRun { return }
-                for plan in plans {
-                    Main.standardOutput(try await console.carryOut(plan).visible)
-                }
-            } catch let refusal as UnattendedConsole.Refusal {
-                throw Failure(refusal.description, .no)
-            }
-        }
-
-        /// Prints the plans and asks for confirmation. A harmless plan is accepted silently, except in a dry run or
-        /// with `asksAlways`. A queue whose name must be typed gets its own question, and the others share a final one.
-        private func confirm(
-            _ plans: [UnattendedConsole.Plan], of queues: [QueueID], on address: String, asksAlways: Bool
-        ) async throws {
+        /// Prints the plans and asks. A queue whose name must be typed gets its own question, and the others share a
+        /// final one.
+        private func confirm(_ plans: [ShellChanges.Plan], _ changes: ShellChanges) async throws {
             let refusal = "nothing was changed"
             var needsFinalQuestion = false
-            for (plan, queue) in zip(plans, queues) where dryRun || asksAlways || !plan.isHarmless {
-                let heading = "Queue \(queue.name) in vhost \(queue.vhost) on \(address)"
-                let text = ([heading] + plan.sentences.map { "    " + $0 }).map(\.visible).joined(separator: "\n")
-                if dryRun { Main.standardOutput(text) } else { Main.standardError(text) }
-                guard !dryRun, !yes else { continue }
-                if plan.needsTypedName {
-                    try await Confirmation.ask(typing: queue.name, orFailWith: refusal)
+            for plan in plans {
+                changes.show(plan)
+                let mayLoseMany = plan.radius.losesManyMessages ?? true
+                if plan.radius.needsTypedName || mayLoseMany {
+                    try await Confirmation.ask(typing: plan.order.target.name, orFailWith: refusal)
                 } else {
                     needsFinalQuestion = true
                 }
             }
-            if dryRun { Main.warn("this was a dry run, so nothing was changed") }
             if needsFinalQuestion { try await Confirmation.ask(orFailWith: refusal) }
         }
     }

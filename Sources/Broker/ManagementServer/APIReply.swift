@@ -66,7 +66,7 @@ struct APIFailure: Error, Hashable {
             self.init(status: 429, error: "too_many_requests", reason: error.message)
         case .unreachable, .noManagement, .timedOut, .cancelled, .tunnelFailed, .passwordMissing:
             self.init(status: 503, error: "service_unavailable", reason: error.message)
-        case .server, .malformed, .notRecorded:
+        case .server, .malformed, .notRecorded, .notPermitted, .diskFailed:
             self.init(status: 500, error: "internal_error", reason: error.message)
         }
     }

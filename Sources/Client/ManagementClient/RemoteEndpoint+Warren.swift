@@ -43,7 +43,8 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
             case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled, .tunnelFailed,
                 .passwordMissing:
                 throw error
-            case .notFound, .refused, .noUsableListener, .notBegun, .forbidden, .server, .malformed, .notRecorded:
+            case .notFound, .refused, .noUsableListener, .notBegun, .forbidden, .server, .malformed, .notRecorded,
+                .notPermitted, .diskFailed:
                 return error
             }
         }

@@ -180,6 +180,7 @@ extension EndpointError {
     init?(ending what: String, _ error: any Error) {
         switch error {
         case let error as EndpointError: self = error
+        case let error as MessageFileError where error.isDiskFailure: self = .diskFailed(reason: error.description)
         case let error as MessageFileError: self = .notBegun(what, reason: error.description)
         case let error as BrokerProof.Unproven: self = .notBegun(what, reason: error.reason)
         case ClientError.refused(let code, let text):

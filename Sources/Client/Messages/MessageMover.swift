@@ -33,6 +33,8 @@ package final class MessageMover: MessageMoving {
     /// The combinations of management endpoint, AMQP address and vhost that have passed a ``BrokerProof``. Readers of
     /// streams skip the proof for these, because their read-only proof takes seconds.
     let provenForStreams = Mutex<Set<[String]>>([])
+    /// When a purge last waited in vain for a proven connection.
+    let purgeTimedOutAt = Mutex<ContinuousClock.Instant?>(nil)
     private let fallback: (any MessageMoving)?
 
     /// Creates a mover that uses the first of the `addresses` that answers, or `fallback` if none does. A vhost in an

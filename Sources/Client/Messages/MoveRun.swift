@@ -87,6 +87,7 @@ final class MoveRun: @unchecked Sendable {
     private var isFinished = false
     /// The error that ended one of the move's connections or channels.
     private var failure: ClientError?
+    private var hasDiskFailed = false
     /// Why the move ended early, if ``end(because:)`` ended it.
     private var problem: String?
     /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
@@ -280,7 +281,7 @@ final class MoveRun: @unchecked Sendable {
                 if let failure {
                     // Unsure messages stay in their source, so the answer that is applied below cannot remove them.
                     ledger.markUnconfirmedAsUnsure()
-                    end(because: failure.description)
+                    end(after: failure)
                 }
                 applyAnswer(number, multiple: multiple, isAck: isAck)
                 advance()
@@ -327,7 +328,7 @@ final class MoveRun: @unchecked Sendable {
             next.withDelivery { if passOnOrHold($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
-        safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(because: failure.description) } }
+        safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(after: failure) } }
         // If a measurement has just found the target full, leave the next one to `tick()` instead of repeating it now.
         let isTargetKnownFull = shortage?.reason != nil
         if !isTargetKnownFull { measureTarget() }
@@ -340,6 +341,12 @@ final class MoveRun: @unchecked Sendable {
         loop.preconditionInEventLoop()
         problem = problem ?? reason
         resumeWaiterIfDone()
+    }
+
+    /// Ends the move because a file cannot be written.
+    func end(after failure: MessageFileError) {
+        if failure.isDiskFailure { hasDiskFailed = true }
+        end(because: failure.description)
     }
 
     /// Ends the move because one of its connections or channels has ended. Only the first error is kept.
@@ -605,6 +612,7 @@ final class MoveRun: @unchecked Sendable {
         // A reduced count explains the result only if the move got as far as that count.
         let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
         tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
+        tally.hasDiskFailed = hasDiskFailed
         // The destinations were counted on publishing, so they are accurate only if every message was then moved.
         let publishedToOriginsCount = destinations.values.reduce(0, +)
         if tally.moved == publishedToOriginsCount { tally.destinations = destinations }

@@ -115,7 +115,7 @@ final class FileTarget: MoveTarget {
     private func write(for run: MoveRun) {
         writer.flush { [self, lastInBatch = state.value.lastNumber] failure in
             run.executeOnLoop { [self] in
-                if let failure { run.end(because: failure.description) }
+                if let failure { run.end(after: failure) }
                 let hasMore = state.value.lastNumber > lastInBatch
                 state.value.isWriting = hasMore
                 if hasMore { write(for: run) }

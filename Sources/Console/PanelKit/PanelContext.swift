@@ -1,4 +1,4 @@
-import WarrenChanges
+package import WarrenChanges
 package import WarrenConsoleKit
 package import WarrenManagementModel
 package import WarrenMonitor

@@ -35,12 +35,14 @@ package enum Change: Sendable {
     case clear(Setting.ID)
     case deleteVhost(String)
 
-    /// Adds, removes or synchronises replicas, or moves leaders.
+    /// Adds, removes or synchronises replicas.
     case rearrangeReplicas
+    case moveLeaders
     case enableFeatureFlag
     case injectFault
-    /// Starts or stops a drill or the probe, which use only queues of their own.
+    /// Starts a drill or the probe, which use only queues of their own.
     case testTraffic
+    case endTestTraffic
 }
 
 extension FixStep {
@@ -50,7 +52,8 @@ extension FixStep {
         case .declareFanout(let id): .declareExchange(id, ExchangeSettings(type: "fanout"))
         case .bind(let binding): .bind(binding)
         case .setPolicy(let policy, _): .setPolicy(policy)
-        case .addMember, .synchronise, .spreadLeaders: .rearrangeReplicas
+        case .addMember, .synchronise: .rearrangeReplicas
+        case .spreadLeaders: .moveLeaders
         }
     }
 }

@@ -6,11 +6,20 @@ package struct MessageFileError: Error, Hashable, CustomStringConvertible {
     /// The error text, which does not end with a full stop.
     package let description: String
 
-    package init(_ description: String) { self.description = description }
+    /// Whether the disk is full or broken, rather than the path or the contents being wrong.
+    package let isDiskFailure: Bool
+
+    package init(_ description: String, isDiskFailure: Bool = false) {
+        self.description = description
+        self.isDiskFailure = isDiskFailure
+    }
 
     /// Creates the error for a failed system call from `errno`, in the form "cannot read PATH: REASON".
     package init(cannot verb: String, _ path: String) {
-        self.init("cannot \(verb) \(path): \(String(cString: strerror(errno)))")
+        let code = errno
+        self.init(
+            "cannot \(verb) \(path): \(String(cString: strerror(code)))",
+            isDiskFailure: [ENOSPC, EDQUOT, EFBIG, EIO, EROFS].contains(code))
     }
 }
 
@@ -269,6 +278,9 @@ package final class MessageFileWriter: @unchecked Sendable {
                 throw MessageFileError("a message has properties that cannot be read")
             }
             lines.append(newline)
+        }
+        if let shortage = DiskSpace(at: path)?.shortage(forBytes: lines.count) {
+            throw MessageFileError("cannot write \(path): \(shortage)", isDiskFailure: true)
         }
         try write(lines)
     }

@@ -241,6 +241,8 @@ package struct MoveTally: Hashable, Sendable {
     package var waitsFor: String?
     /// Why the move ended too early; nil if nothing went wrong.
     package var problem: String?
+    /// Whether a full or broken disk of this machine has ended the move.
+    package var hasDiskFailed = false
 
     package init() {}
 
@@ -272,4 +274,25 @@ package protocol MessageMoving: Sendable {
     func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally
+}
+
+/// Purges queues over AMQP, which returns the number of deleted messages. RabbitMQ's HTTP API does not.
+package protocol QueuePurging: Sendable {
+    /// Purges a queue of the broker behind `endpoint`, and returns the count. Returns nil if the queue has certainly not
+    /// been purged, for example because no AMQP address is proven to lead to that broker.
+    /// - Throws: If the purge was sent but not answered. It must not be repeated, because new messages may have arrived.
+    func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int?
+}
+
+extension QueueInfo {
+    /// Why another consumer would get none of its messages; nil if there is no known reason.
+    package var obstacleToConsuming: String? {
+        // The statistics may still list Warren's own consumers.
+        let others = (self.consumerDetails ?? []).filter { !$0.consumerTag.hasPrefix("warren.") }
+        if others.contains(where: { $0.exclusive == true }) {
+            return "\(self.name) has an exclusive consumer, so no other client can read it; stop that consumer first"
+        }
+        guard !others.isEmpty, self.arguments["x-single-active-consumer"] == true else { return nil }
+        return "\(self.name) delivers only to its single active consumer; stop its consumers first"
+    }
 }

@@ -192,14 +192,20 @@ package struct QueueBehaviour: Sendable {
         return mayExpireWhileHeld ? .expiry(milliseconds: ttl, notBefore: earliestExpiry) : nil
     }
 
-    /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source
-    /// queue has a limit at least as high, or if `limit` is so low that a few rejections exceed it.
+    /// Whether dead letters may arrive with more failed deliveries than `limit`. They may if their source queue counts
+    /// failures and allows at least as many, if it passes on the dead letters of other queues, or if `limit` is so low
+    /// that a few rejections exceed it.
     private func expectsDeadLetters(over limit: Int) -> Bool {
-        let sources = topology?.possibleDeadLetterSources(of: queue.name) ?? []
+        guard let topology else { return false }
+        let sources = topology.possibleDeadLetterSources(of: queue.name).compactMap(topology.behaviour(of:))
+        // The queue in which they failed may have been deleted or changed since.
+        if sources.isEmpty { return FrameworkProfile.Purpose.errorQueue.matches(queue.name) }
+        if Self.isLow(deliveryLimit: limit) { return true }
         return sources.contains { source in
-            if Self.isLow(deliveryLimit: limit) { return true }
-            guard let sourceLimit = topology?.behaviour(of: source)?.deliveryLimit?.limit else { return false }
-            return sourceLimit >= limit
+            if source.isQuorum { return (source.deliveryLimit?.limit ?? .max) >= limit }
+            return topology.possibleDeadLetterSources(of: source.queue.name).contains {
+                topology.behaviour(of: $0)?.isQuorum == true
+            }
         }
     }
 

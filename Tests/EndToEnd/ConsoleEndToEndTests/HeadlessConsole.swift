@@ -125,18 +125,19 @@ final class HeadlessConsole {
         for effect in state.update(event, at: client.now) {
             switch effect {
             case .reread(let ticket, let mutation):
-                let reading = await mutation.readConsequences(endpoint)
+                let reading = await mutation.order.readConsequences(endpoint)
                 if case .failure(let error) = reading { failedReading = error }
                 await handle(.reread(ticket, reading))
             case .perform(let mutation) where mutation.words.verb == "read":
                 // It lasts until a later key puts the messages back.
                 Task { [services, news] in
-                    let result = await mutation.run(services)
+                    let result = await mutation.order.run(services)
                     news.events.withLock { $0.append(.performed(mutation, result)) }
                 }
             case .perform(let mutation):
-                await handle(.performed(mutation, await mutation.run(services)))
-            case .verify(let mutation): await handle(.verified(mutation, isDone: await mutation.isDone(at: endpoint)))
+                await handle(.performed(mutation, await mutation.order.run(services)))
+            case .verify(let mutation):
+                await handle(.verified(mutation, isDone: await mutation.order.isDone(at: endpoint)))
             case .request(let request): request.base.send(services)
             case .monitor(let command): client.send(command)
             default: break

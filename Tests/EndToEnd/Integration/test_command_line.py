@@ -173,7 +173,7 @@ def test_queues_are_listed_with_the_filter_of_the_console(warren, broker):
 def test_a_queue_is_declared_as_by_the_form(warren, broker):
     words = ["queues", "declare", broker.url(), "jobs", "--type", "quorum", "--dead-letter-queue", "--max-length", "5"]
     assert "Creates jobs.dlq" in warren(*words, "--dry-run").stdout and broker.api("GET", "queues/%2F/jobs")[0] == 404
-    assert warren(*words).stdout == "declare jobs: accepted\n"
+    assert warren(*words).stdout.startswith("declare jobs: accepted; applications must declare it with ")
     arguments = broker.api("GET", "queues/%2F/jobs")[1]["arguments"]
     assert arguments["x-overflow"] == "reject-publish" and arguments["x-dead-letter-routing-key"] == "jobs.dlq"
     for options, reason in [(["--type=quorum", "--transient"], "always durable"), (["--type=fast"], "classic and quorum"),
@@ -181,7 +181,7 @@ def test_a_queue_is_declared_as_by_the_form(warren, broker):
         done = warren("queues", "declare", broker.url(), "other", *options)
         assert done.returncode == 2 and reason in done.stderr, done
     differs = warren("queues", "declare", broker.url(), "orders", "--max-length=1")
-    assert differs.returncode == 1 and "inequivalent" in differs.stderr, differs
+    assert differs.returncode == 1 and "x-max-length is unset instead of 1" in differs.stderr, differs
 
 
 @pytest.mark.main
@@ -202,7 +202,7 @@ def test_a_purge_takes_exact_names_asks_first_and_is_logged(warren, broker, tmp_
     assert done.returncode == 0 and ready(broker, "orders") == 0, done
     [copy] = (tmp_path / "warren/copies/production").glob("*.jsonl")
     assert warren("messages", "restore", broker.url(), copy, "--yes").returncode == 0
-    assert warren(*purge, "orders", "--yes").stdout == "purge orders: accepted\n" and ready(broker, "orders") == 0
+    assert warren(*purge, "orders", "--yes").stdout == "purge orders: 3 messages deleted\n" and ready(broker, "orders") == 0
     log = [json.loads(line) for line in (tmp_path / "warren/actions.jsonl").read_text().splitlines()]
     assert [entry["outcome"] for entry in log if entry["action"] == "purge"] == ["requested", "accepted"] * 2
 

@@ -270,7 +270,7 @@ def test_messages_that_were_sent_back_from_a_file_are_not_restored_with_its_rest
     place.publish("error", 1, headers={"NServiceBus.FailedQ": "retired"})
     with place.console("error") as console:
         for keys, text in [(["m"], "at most"), (["10", "", "\r"], "holds 10"), (["X"], "Remove all"), (["error", "\r"], "20 messages exist only"),
-                           (["", "*", "M"], "19 to sales"), (["\r"], "1 message exists only"), (["A"], "are published"), (["y"], "1 message restored")]:
+                           (["", "*", "M"], "19 to sales"), (["\r"], "1 message exists only"), (["A"], "published"), (["y"], "1 message restored")]:
             console.press(*keys)
             console.expect(text)
     assert (place.ready("sales"), place.ready("error")) == (19, 1)
@@ -310,7 +310,7 @@ def test_an_import_names_the_messages_that_its_policies_drop_and_warns_of_nothin
     place.declare("jobs", "classic")
     place.publish("jobs", 50)
     file = place.folder / "definitions.json"
-    for pattern, warnings in ("^jobs", ["drops 40 messages from the head of jobs"]), ("^mail", []):
+    for pattern, warnings in ("^jobs", ["drops 40 messages from the head of jobs", "beyond a limit of 10 messages"]), ("^mail", []):
         file.write_text(json.dumps({"vhosts": [{"name": place.vhost}, {"name": "new"}], "queues": [{"vhost": "new", "name": "a", "durable": True}],
                                     "policies": [{"vhost": place.vhost, "name": "limit", "pattern": pattern, "definition": {"max-length": 10}}]}))
         *said, last = place.warren("definitions", "import", file).stderr.splitlines()

@@ -7,6 +7,8 @@ struct RuleFixture: Sendable {
     let rule: Rule
     /// The rules that find something in both, such as `single-copy` in every classic queue.
     var besides: Set<Rule> = []
+    /// The notes that state the price of its fix.
+    var afterFix: Set<Rule> = []
     /// Whether a key closes the path, on a broker.
     var hasFix: @Sendable (EndpointCapabilities) -> Bool = { _ in false }
     let plant: @Sendable (TestVhost, _ isWeak: Bool) async throws -> Void
@@ -25,7 +27,15 @@ struct RuleFixture: Sendable {
         },
         RuleFixture(rule: .unroutableDropped) { plot, isWeak in
             try await plot.quorum("q")
-            try await plot.publish(key: "typo", mandatory: !isWeak)
+            try await plot.publish(key: isWeak ? "typo" : "q", mandatory: false)
+        },
+        RuleFixture(rule: .unroutableReturned) { plot, isWeak in
+            try await plot.quorum("q")
+            try await plot.publish(key: isWeak ? "typo" : "q")
+        },
+        RuleFixture(rule: .publishesRefused) { plot, isWeak in
+            try await plot.quorum("q", ["x-max-length": isWeak ? 1 : 100, "x-overflow": "reject-publish"])
+            try await plot.publish()
         },
         RuleFixture(rule: .unboundExchange, hasFix: always) { plot, isWeak in
             try await plot.exchange("x", to: isWeak ? nil : "q")
@@ -67,7 +77,8 @@ struct RuleFixture: Sendable {
         RuleFixture(rule: .queueExpiry) { plot, isWeak in
             try await plot.quorum("q", isWeak ? ["x-expires": 3_600_000] : [:])
         },
-        RuleFixture(rule: .dropHead, hasFix: always) { plot, isWeak in
+        RuleFixture(rule: .dropHead, afterFix: [.deadLetterUnsafe, .deadLetterAtMostOnce], hasFix: always) {
+            plot, isWeak in
             try await plot.quorum("q", isWeak ? [:] : ["x-overflow": "reject-publish"])
             try await plot.policy(["max-length": 100])
         },

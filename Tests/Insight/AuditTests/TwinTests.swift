@@ -20,6 +20,7 @@ struct TwinTests {
         #expect(
             Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
                 .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted, .retryOutlivesMessage,
+                .commitHidesRefusal,
             ])
     }
 
@@ -82,7 +83,10 @@ struct TwinTests {
             #expect(finding.changes.isEmpty != twin.hasFix(broker), "\(twin.rule)")
             for change in finding.changes { try await change.checkCurrent(at: endpoint) }
             for change in finding.changes { try await change.send(to: endpoint) }
-            if !finding.changes.isEmpty { try await findings(in: weak, are: twin.besides) }
+            if !finding.changes.isEmpty {
+                let left = try await findings(in: weak, are: twin.besides.union(twin.afterFix))
+                #expect(left.filter { twin.afterFix.contains($0.rule) }.allSatisfy { $0.severity == .note })
+            }
             let cells = [
                 twin.rule.rawValue.padding(toLength: 28, withPad: " ", startingAt: 0), finding.severity.rawValue,
                 inTwin.contains { $0.rule == twin.rule } ? "FOUND" : "silent", finding.changes.isEmpty ? "-" : "closed",

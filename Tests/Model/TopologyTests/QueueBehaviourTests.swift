@@ -57,7 +57,7 @@ struct QueueBehaviourTests {
         "before reading, that is foreseen if the queue receives the dead letters of one whose limit is no lower",
         arguments: [
             ("quorum", 20, 20, true), ("quorum", 5, 20, false), ("quorum", 20, -1, false), ("classic", nil, 20, false),
-            ("classic", nil, 0, true),
+            ("classic", nil, 0, true), ("quorum", -1, 20, true),
         ] as [(QueueType, Int?, Int, Bool)])
     func foreseenOverTheLimit(type: QueueType, limitOfWork: Int?, limit: Int, isForeseen: Bool) throws {
         var arguments: [String: JSONValue] = ["dead-letter-exchange": "", "dead-letter-routing-key": "dead"]

@@ -1,3 +1,4 @@
+import WarrenChanges
 package import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenRecording

@@ -17,6 +17,7 @@ struct BulkRun: Sendable {
     var done = 0
     /// The number of messages that the changes have deleted.
     var removed = 0
+    private var isRemovedEstimate = false
     var failed = 0
     var firstError: String?
     /// The combined tally of the changes that saved or restored messages, with the order of the last such change.
@@ -42,6 +43,9 @@ struct BulkRun: Sendable {
         done += 1
         switch result {
         case .success(.removed(let count)): removed &+= count
+        case .success(.purgedAbout(let count)):
+            removed &+= count ?? 0
+            isRemovedEstimate = true
         case .success(.moved(let tally, let order)) where tally.isComplete:
             let totalTally = moved?.tally.followed(by: tally) ?? tally
             moved = (totalTally, order)
@@ -122,7 +126,7 @@ struct BulkRun: Sendable {
     private var details: String {
         var messageCounts = ""
         if removed > 0 {
-            messageCounts = ", \(removed.grouped) messages deleted"
+            messageCounts = ", \(isRemovedEstimate ? "about " : "")\(removed.grouped) messages deleted"
         } else if let moved {
             messageCounts = ", " + moved.tally.summary(for: moved.order)
         }

@@ -1,4 +1,5 @@
 import WarrenAdminPanels
+import WarrenChanges
 import WarrenClientPanels
 import WarrenClusterPanels
 import WarrenDiagnosis
@@ -8,8 +9,6 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
 
-/// Without a majority, RabbitMQ reports a change as failed but applies it when the nodes return. The console therefore
-/// does not send such changes.
 extension ConsoleState {
     /// The actions that can repair a cluster, and so are allowed without a majority.
     private static let repairs: Set<Action> = [.faultMenu, .restartNode]
@@ -32,11 +31,15 @@ extension ConsoleState {
         }
         let servingCount = nodes.count(where: \.isServing)
         guard nodes.count > 1, monitor.cluster.lacksMajority else { return nil }
-        let majority = nodes.count / 2 + 1
-        return "the cluster has no majority: \(servingCount) of \(nodes.count) nodes serving, \(majority) needed"
+        return Majority.shortfall(serving: servingCount, of: nodes.count)
     }
 
-    /// Why an action must wait for the majority of the cluster; nil if it need not.
+    /// Why an order must wait for the majority of the cluster; nil if it need not.
+    func majorityRefusal(of order: ChangeOrder) -> String? {
+        order.needsMajority(on: liveMonitor.capabilities?.traits ?? .unknown) ? missingMajority : nil
+    }
+
+    /// Why a key is not offered until the cluster has a majority; nil if it is. Its order is not known yet.
     func majorityRefusal(of action: Action) -> String? {
         guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
         // A running probe can always be stopped.

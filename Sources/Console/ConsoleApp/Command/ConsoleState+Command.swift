@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 import WarrenClusterPanels
 import WarrenConfig
 import WarrenConsoleKit

@@ -8,6 +8,7 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
 import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
 package import WarrenTerminal
 
@@ -167,10 +168,10 @@ struct Session {
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
         case .monitor(let command): client.send(command)
-        case .reread(let ticket, let mutation): reread(mutation, ticket)
+        case .reread(let ticket, let mutation): plan(mutation.order, ticket, by: executor(for: mutation, state))
         case .perform(let mutation):
             pendingChanges += 1
-            let task = perform(mutation, shownAs: state.monitor.endpoint)
+            let task = perform(mutation, state)
             if let job = mutation.job { jobs[job] = task }
         case .verify(let mutation): verify(mutation)
         case .stop(let job): jobs[job]?.cancel()
@@ -188,7 +189,7 @@ struct Session {
     private func verify(_ mutation: Mutation) {
         let endpoint = client.endpoint
         let mailbox = mailbox
-        Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
+        Task { mailbox.post(.verified(mutation, isDone: await mutation.order.isDone(at: endpoint))) }
     }
 
     /// Hands the terminal to the user's editor, and blocks until the editor exits. The terminal may have been resized
@@ -204,55 +205,57 @@ struct Session {
 
     /// This broker's clients, bundled for a `Mutation` or a `PanelRequest` to use.
     private var services: BrokerServices {
-        BrokerServices(
+        var services = BrokerServices(
             endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
             otherBrokers: otherBrokers, watchContext: directory.watch, drills: (broker.drills, scratchDrills),
             workers: workers,
             post: { [mailbox] in mailbox.post(.news($0)) })
+        services.reportProgress = { [mailbox] in mailbox.post(.news([.moving($0, $1)])) }
+        return services
     }
 
-    /// Reads the blast radius of a change from the broker, and posts it with the ticket of the dialog that asked.
-    private func reread(_ mutation: Mutation, _ ticket: Ticket) {
-        let endpoint = client.endpoint
+    /// An executor that knows what the console knows about the lock and the cluster.
+    private func executor(for mutation: Mutation, _ state: ConsoleState) -> Executor {
+        // A run of several changes was allowed as a whole, so it continues if the lock closes meanwhile.
+        let isPartOfRun = state.bulkRun?.sent == mutation
+        let majorityRefusal = state.majorityRefusal(of: mutation.order)
+        return Executor(
+            services, log: actionLog, lockRefusal: isPartOfRun ? nil : state.writeGuard.refusal(at: state.now),
+            majorityRefusal: { _ in majorityRefusal })
+    }
+
+    /// Plans a change, and posts its blast radius with the ticket of the dialog that asked.
+    private func plan(_ order: ChangeOrder, _ ticket: Ticket, by executor: Executor) {
         let mailbox = mailbox
-        Task { mailbox.post(.reread(ticket, await mutation.readConsequences(endpoint))) }
+        Task {
+            do throws(EndpointError) {
+                mailbox.post(.reread(ticket, .success(try await executor.plan(order))))
+            } catch {
+                mailbox.post(.reread(ticket, .failure(error)))
+            }
+        }
     }
 
-    /// Logs the change, makes it, and logs its result. `address` is the endpoint that the screen showed to the user.
-    /// The change is not made if the console has since switched to another endpoint, or if logging fails.
+    /// Carries out a change, and posts its result.
     ///
-    /// - Returns: The task that makes the change; nil if the endpoint has changed.
-    private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
-        let context = services
+    /// - Returns: The task that makes the change; nil if the endpoint is no longer the one that the screen showed.
+    private func perform(_ mutation: Mutation, _ state: ConsoleState) -> Task<Void, Never>? {
+        let executor = executor(for: mutation, state)
         let mailbox = mailbox
-        let log = actionLog
-        let endpoint = context.endpoint
-        guard endpoint.address == address else {
+        guard executor.clients.endpoint.address == state.monitor.endpoint else {
             let reason = "the console has switched to another endpoint"
             mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
             return nil
         }
         let onConversion = mutation.kind == .conversion ? broker.onConversion : nil
         return Task {
-            var record = ActionRecord(mutation, endpoint: endpoint.address, time: Date())
-            do {
-                try log.append(record)
-            } catch {
-                let reason = "it could not be logged: \(error.systemReason)"
-                mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
-                return
-            }
             // The second argument says whether the conversion of the queue is running.
             onConversion?(mutation.target, true)
-            let result = await mutation.run(context)
+            let outcome = await executor.carryOut(mutation.order)
             onConversion?(mutation.target, false)
-            record.end(with: result, at: Date())
-            do {
-                try log.append(record)
-                mailbox.post(.performed(mutation, result))
-            } catch {
-                mailbox.post(.performed(mutation, result))
-                mailbox.post(.trouble("the result of this change could not be logged: \(error.systemReason)"))
+            mailbox.post(.performed(mutation, outcome.result))
+            if let failure = outcome.logFailure {
+                mailbox.post(.trouble("the result of this change was not logged: \(failure)"))
             }
         }
     }

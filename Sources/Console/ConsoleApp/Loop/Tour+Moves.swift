@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenClientPanels
 import WarrenClusterPanels
 import WarrenConsoleKit

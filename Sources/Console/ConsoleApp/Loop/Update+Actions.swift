@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDrillModel
 import WarrenManagementModel
@@ -102,8 +103,7 @@ extension ConsoleState {
     /// Why a confirmed change must not be sent after all; nil if it may be sent. While the dialog was open, the broker
     /// may have been locked again or the cluster may have lost its majority.
     private func refusalToSend(_ mutation: Mutation) -> String? {
-        let dialogAction = lastAction
-        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? dialogAction.flatMap(majorityRefusal) {
+        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? majorityRefusal(of: mutation.order) {
             return "\(mutation.words.verb): \(refusal)"
         }
         if unknownResults.contains(where: { $0.mutation == mutation }) {

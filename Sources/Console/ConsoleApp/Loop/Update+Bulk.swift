@@ -31,9 +31,11 @@ extension ConsoleState {
         question.ticket = ticket
         // Merge the changes into one mutation, so that a single request reads all their side effects.
         var combinedChange = firstChange
-        combinedChange.changes = question.mutations.flatMap(\.changes)
+        combinedChange.order.changes = question.mutations.flatMap(\.order.changes)
+        // The broker checks the permissions for each object, and a refusal does not stop the others.
+        combinedChange.order.permissions = []
         // The first change's description covers only its own object, so replace it with the details of all the plans.
-        combinedChange.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
+        combinedChange.order.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
         return [.reread(ticket, combinedChange)]
     }
@@ -43,11 +45,11 @@ extension ConsoleState {
         guard let undo = undoable.last else { return }
         // The selected row stays selected, even if the list is reordered meanwhile.
         list.keepSelection()
-        if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(self) }).first {
+        if let refusal = undo.refusal ?? undo.mutations.compactMap({ $0.refusal(self) }).first {
             status = .note("undo: \(refusal)")
             return
         }
-        let steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
+        let steps = BulkDialog.Variant(mutations: undo.mutations) { _ in undo.sentences }
         openBulkDialog(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 
@@ -55,8 +57,8 @@ extension ConsoleState {
     /// counts that the user saw are too old.
     fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
         let verb = bulk.button.lowercased()
-        let dialogAction = lastAction
-        if let refusal = writeGuard.refusal(at: now) ?? dialogAction.flatMap(majorityRefusal(of:)) {
+        let majorityRefusals = bulk.mutations.compactMap { majorityRefusal(of: $0.order) }
+        if let refusal = writeGuard.refusal(at: now) ?? majorityRefusals.first {
             status = .note("\(bulk.button): \(refusal)")
             return []
         }

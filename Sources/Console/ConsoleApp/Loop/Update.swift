@@ -241,8 +241,7 @@ extension ConsoleState {
     private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
-        let isLongRunning = mutation.job != nil
-        let effects = isLongRunning ? apply(mutation.didEnd(self, result)) : []
+        let effects = apply(mutation.didEnd(self, result))
         bulkRun?.record(result)
         // An undo that has been completed is no longer offered.
         if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }

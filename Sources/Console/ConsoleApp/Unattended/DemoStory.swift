@@ -39,7 +39,7 @@ package struct DemoStory {
         async throws
     {
         let console = UnattendedConsole(
-            broker, actionLog: actionLog, patience: patience, panel: .overview, size: size, diagnoses: true)
+            broker, actionLog: actionLog, patience: patience, panel: .overview, size: size)
         defer { console.close() }
         let story = DemoStory(console: console, say: say)
         try await story.step("A small shop is running, and Warren says what is wrong with it", story.diagnose)
@@ -80,11 +80,11 @@ package struct DemoStory {
     }
 
     private func declare() async throws {
-        say("✓ " + (try await console.carryOut(console.planDeclaration(of: QueueOrder(Self.newQueue)))))
+        say("✓ " + (try await console.carryOut(.declareQueue(Self.newQueue, QueueSettings()))))
     }
 
     private func purge() async throws {
-        say("✓ " + (try await console.carryOut(console.planPurge(of: Tour.full, keepingCopy: false))))
+        say("✓ " + (try await console.carryOut(.purgeQueue(Tour.full))))
     }
 
     /// Crashes a node, waits until every replicated queue has a leader on another node, and prints the Failover panel
@@ -93,7 +93,7 @@ package struct DemoStory {
         console.show(.failover)
         try await console.wait { !$0.monitor.watched.isEmpty && $0.monitor.isComplete(for: [.timeline]) }
         try await watchTimeline(for: Self.timeBeforeCrash)
-        _ = try await console.carryOut(console.plan(.inject(.node(node, .crash)), by: .faultMenu))
+        _ = try await console.carryOut(.inject(.node(node, .crash)))
         try await console.wait { state in
             let replicatedQueues = state.monitor.clusterLog.queues.filter { $0.members.count > 1 }
             return state.monitor.deadNode == node
@@ -106,7 +106,7 @@ package struct DemoStory {
 
     /// Restarts a node, and waits until all nodes are serving and every queue has a leader and all its members.
     private func restart(_ node: String) async throws {
-        _ = try await console.carryOut(console.plan(.inject(.node(node, .restart)), by: .restartNode))
+        _ = try await console.carryOut(.inject(.node(node, .restart)))
         try await console.wait { state in
             let log = state.monitor.clusterLog
             return log.nodes.allSatisfy(\.isServing)

@@ -5,7 +5,7 @@ package import WarrenMessagesModel
 package import WarrenMonitor
 
 /// The clients and services of one broker that a mutation or a panel's request can use to do its work.
-package struct BrokerServices: Sendable {
+package struct BrokerServices: BrokerClients {
     package let endpoint: PollingClient.Endpoint
     /// The client that polls the broker. It also runs the confirm probe.
     package let monitor: PollingClient
@@ -21,6 +21,7 @@ package struct BrokerServices: Sendable {
     package var workers: Workers
     /// Sends progress and results back to the console, as effects for it to apply.
     package var post: @Sendable ([PanelEffect]) -> Void
+    package var reportProgress: @Sendable (MoveOrder, MoveTally) -> Void = { _, _ in }
 
     package init(
         endpoint: PollingClient.Endpoint, monitor: PollingClient, probe: (any ConfirmProbing)? = nil,
@@ -46,11 +47,14 @@ package struct BrokerServices: Sendable {
     /// This broker's worker of the given type, which is created at its first use.
     package func worker<Kind: Worker>(_ type: Kind.Type) -> Kind { workers.worker(type, self) }
 
-    /// Casts the endpoint to the protocol of an optional feature.
-    ///
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the endpoint does not support the feature.
-    package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {
-        if let feature = endpoint as? Feature { return feature }
-        throw .notBegun("the change", reason: "the endpoint does not support it")
+}
+
+extension BrokerClients {
+    /// The console's own services, for a change that needs more than the broker's clients, such as a drill.
+    package var console: BrokerServices {
+        get throws(EndpointError) {
+            if let services = self as? BrokerServices { return services }
+            throw .notBegun("the change", reason: "only the console can make it")
+        }
     }
 }

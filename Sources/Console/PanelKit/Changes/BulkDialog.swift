@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenChanges
+package import WarrenChanges
 package import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMessagesModel

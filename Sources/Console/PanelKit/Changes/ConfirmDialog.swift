@@ -1,4 +1,4 @@
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 package import WarrenManagementModel
 import WarrenMonitor
@@ -67,7 +67,8 @@ package struct ConfirmDialog: Sendable {
     /// known to support them. The other switches stay visible while the object is read again after a toggle.
     package var options: [Mutation.Option] {
         guard case .known(let radius) = lookup else {
-            return awaitsReadAfterToggle ? mutation.options.filter { !$0.isCondition } : []
+            let switches = mutation.options.filter { !$0.isCondition }
+            return awaitsReadAfterToggle ? switches : switches.filter(\.isOn)
         }
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
@@ -87,7 +88,8 @@ package struct ConfirmDialog: Sendable {
     /// The controls that can currently have the focus, in tab order.
     package var focusOrder: [Focus] {
         var controls: [Focus] = [.cancel]
-        if case .failed = lookup { return controls }
+        // A switch that has made the change impossible can be turned off again.
+        if case .failed = lookup { return controls + options.indices.map(Focus.option) }
         if typingReason != nil { controls.append(.name) }
         controls.append(.confirm)
         return controls + options.indices.map(Focus.option)

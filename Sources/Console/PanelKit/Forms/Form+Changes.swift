@@ -1,3 +1,4 @@
+import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
@@ -43,19 +44,16 @@ extension Form {
     }
 
     /// Names and routing keys are AMQP short strings, which hold at most this many bytes.
-    static let maxNameBytes = 255
+    static let maxNameBytes = String.maxNameBytes
 
     static func checkLength(ofName name: String, field: FieldKey) throws(Problem) {
-        guard name.utf8.count > maxNameBytes else { return }
-        throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is \(maxNameBytes)")
+        if let problem = name.nameLengthProblem { throw Problem(field, problem) }
     }
 
     /// Checks that the name of a new object is not empty, too long or reserved. `what` names the kind of object in the
     /// error message, such as "a queue".
     package static func check(name: String, field: FieldKey, what: String) throws(Problem) {
-        if name.isEmpty { throw Problem(field, "\(what) needs a name") }
-        try checkLength(ofName: name, field: field)
-        if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" are reserved") }
+        if let problem = name.problem(asNameOf: what) { throw Problem(field, problem) }
     }
 
     /// Checks a regular expression that the broker will apply to names.

@@ -32,6 +32,10 @@ final class AuditedQueue {
     var limitsLength: Bool { rules.limitsLength }
     var refusesWhenFull: Bool { rules.refusesWhenFull }
     var hasNegativeDeliveryLimit: Bool { rules.hasNegativeDeliveryLimit }
+    /// Its length limits, such as "100 messages or 5,000 bytes".
+    var limitWords: String {
+        [maxLength?.counting("message"), maxBytes?.counting("byte")].compactMap { $0 }.joined(separator: " or ")
+    }
     var dropsHead: Bool { rules.dropsHead }
     var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
     /// The shortest delay before a redelivery, in milliseconds; nil unless the queue uses RabbitMQ 4.3's delayed retry.

@@ -18,6 +18,7 @@ package struct BrokerSnapshot: Sendable {
     /// The consumers; nil if the user may not list them.
     var consumers: [ConsumerInfo]?
     var channels: [ChannelInfo] = []
+    var losses = RecentLosses()
     var nodes: [NodeInfo] = []
     var forwarders = Forwarders()
     /// Sentences that describe the parts of the broker that could not be read. If there are any, the broker gets no
@@ -99,6 +100,11 @@ package struct BrokerSnapshot: Sendable {
             try await readUnlessRefused("Publishers") { () throws(EndpointError) in
                 try await endpoint.everyChannel(vhost: vhost)
             } ?? []
+        let listed = self
+        losses =
+            try await readUnlessRefused("Refused and returned messages") { () throws(EndpointError) in
+                try await RecentLosses.read(for: listed, vhost: vhost, at: endpoint)
+            } ?? RecentLosses()
         if let user = broker.user, !user.has(.monitoring) {
             gaps.append(
                 "Only the clients and vhosts of \(user.name) were checked. The rest require the monitoring tag.")

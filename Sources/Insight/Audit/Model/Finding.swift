@@ -16,8 +16,16 @@ package struct Finding: Hashable, Sendable {
     /// The remedy as requests to the broker. Empty if the remedy is a change in a client, or if the broker has no
     /// request for it.
     package var changes: [FixStep] = []
+    /// Another fix, which the user may choose instead of ``changes``.
+    package var alternative: Alternative?
     /// The queues whose grade in the audit report is lowered by this finding.
     package var queues: [QueueID] = []
+
+    package struct Alternative: Hashable, Sendable {
+        /// The text of the switch that chooses it.
+        package let label: String
+        package let changes: [FixStep]
+    }
 
     /// Identifies a finding from one audit to the next.
     struct Key: Hashable {

@@ -22,20 +22,22 @@ package enum FixStep: Hashable, Sendable {
         switch self {
         case .declareQueue(let id, let arguments):
             let type = arguments["x-queue-type"].map { "\($0)" } ?? "classic"
-            return "Declares the \(type) queue \(id.name). It grows until it is read."
+            let opening = "Declares the \(type) queue \(id.name)."
+            guard let bytes = arguments["x-max-length-bytes"]?.integerValue,
+                let length = arguments["x-max-length"]?.integerValue
+            else { return "\(opening) It grows until it is read." }
+            return
+                "\(opening) Messages wait there until you move them back. Beyond \((bytes / Auditor.megabyte).grouped) MB or \(length.counting("message")), they are lost."
         case .declareFanout(let id):
             return "Declares the fanout exchange \(id.name). A client that declares it with another type is refused."
         case .bind(let binding):
             let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
             return "Binds \(binding.destination) to \(binding.source)\(key)."
         case .setPolicy(let policy, _):
-            let settings = policy.definition.sorted { $0.key < $1.key }.map { key, value -> String in
-                let shownValue = value == "" ? "\"\"" : "\(value)"
-                return "\(key)=\(shownValue)"
-            }
-            let text = "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
+            let text = "Sets the policy \(policy.name) with the highest priority: \(policy.definition.pairs)."
             guard policy.definition["overflow"] == "reject-publish" else { return text }
-            return text + " At a length limit the queue refuses messages; publishers without confirms lose them."
+            return text
+                + " At a length limit the queue refuses messages. Publishers that ignore a nack lose them, and those that retry create duplicates in other queues."
         case .addMember(let id, let node): return "Adds a member to \(id.name) on \(node)."
         case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
         case .spreadLeaders: return "Spreads the leaders over the nodes."

@@ -6,6 +6,9 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     // From the publisher to the queue.
     case noConfirms = "no-confirms"
     case unroutableDropped = "unroutable-dropped"
+    case unroutableReturned = "unroutable-returned"
+    case publishesRefused = "publishes-refused"
+    case commitHidesRefusal = "commit-hides-refusal"
     case unboundExchange = "unbound-exchange"
     case brokenAlternate = "broken-alternate-exchange"
     case transientExchange = "transient-exchange"
@@ -50,6 +53,9 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         switch self {
         case .noConfirms: "A client publishes without confirms or transactions."
         case .unroutableDropped: "A client publishes unroutable messages without the mandatory flag."
+        case .unroutableReturned: "Unroutable messages are returned to a client that may ignore them."
+        case .publishesRefused: "A full queue refuses messages, and its publishers may not notice."
+        case .commitHidesRefusal: "A commit succeeds although a quorum queue refuses its messages."
         case .unboundExchange: "An exchange leads to no queue."
         case .brokenAlternate: "An alternate exchange does not exist or leads to no queue."
         case .transientExchange: "A transient exchange leads to a durable queue."
@@ -85,7 +91,9 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     /// The drill that demonstrates this kind of loss (`warren drill run`).
     package var drill: Drill {
         switch self {
-        case .noConfirms, .unroutableDropped, .unboundExchange, .brokenAlternate, .shovelWithoutTarget,
+        case .commitHidesRefusal: .transactions
+        case .noConfirms, .unroutableDropped, .unroutableReturned, .publishesRefused, .unboundExchange,
+            .brokenAlternate, .shovelWithoutTarget,
             .forwardingUnconfirmed:
             .confirms
         case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,

@@ -9,14 +9,23 @@ extension Auditor {
         let channelsByClient = Dictionary(grouping: snapshot.channels) {
             ObjectID(vhost: $0.vhost ?? "", name: Self.clientName($0.connectionDetails, user: $0.user))
         }
-        return channelsByClient.flatMap { client, channels in
-            [noConfirmsFinding(for: client, channels), unroutableDroppedFinding(for: client, channels)]
+        let hidingQueues = queuesHiddenByCommits
+        return unlistedPublisherFindings
+            + channelsByClient.flatMap { client, channels in
+                [
+                    noConfirmsFinding(for: client, channels), unroutableDroppedFinding(for: client, channels),
+                    returnedFinding(for: client, channels),
+                    commitFinding(for: client, channels, hiding: hidingQueues[client.vhost] ?? []),
+                ]
                 .compactMap { $0 }
-        }
+            }
     }
 
     private func noConfirmsFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
-        let channelsWithoutConfirms = channels.filter { $0.confirm == false && $0.transactional != true }
+        // RabbitMQ 4.3.6 can count the confirms of a new channel before it reports the mode.
+        let channelsWithoutConfirms = channels.filter {
+            $0.confirm == false && $0.transactional != true && ($0.messageStats?.confirm?.value ?? 0) == 0
+        }
         let unconfirmedCount = Self.total(of: \.publish, in: channelsWithoutConfirms)
         guard unconfirmedCount > 0 else { return nil }
         return publisherFinding(
@@ -24,7 +33,9 @@ extension Auditor {
             loss:
                 "It has published \(unconfirmedCount.counting("message")) without confirms: those in flight are "
                 + "silently lost when a connection or a node fails.",
-            remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again.")
+            remedy: (["Turn on publisher confirms in the client, and send unconfirmed messages again."]
+                + ClientLibrary.advice(\.nack, for: channelsWithoutConfirms.compactMap(\.library))).joined(
+                    separator: " "))
     }
 
     /// A finding if the broker has dropped messages of this client as unroutable. It is only a warning if the broker's
@@ -38,11 +49,11 @@ extension Auditor {
             .unroutableDropped, miscountedKind == nil ? .critical : .warning, client,
             to: Path.Step(.end, "no queue", isWeak: true),
             loss: "\(droppedCount.grouped) of its messages matched no binding and were dropped" + ending,
-            remedy: "Publish with mandatory and handle the returns, or add an alternate exchange.")
+            remedy: Self.droppedRemedy(for: channels.compactMap(\.library)))
     }
 
     /// A finding whose path leads from the client to `end`. The client is shown as the weak step, unless `end` is.
-    private func publisherFinding(
+    func publisherFinding(
         _ rule: Rule, _ severity: Severity, _ client: ObjectID, to end: Path.Step, loss: String, remedy: String
     ) -> Finding {
         Finding(
@@ -52,13 +63,13 @@ extension Auditor {
     }
 
     /// The sum of one message counter over the channels; 0 if none of them reports it.
-    private static func total(of counter: (MessageStats) -> Measured?, in channels: [ChannelInfo]) -> Int {
+    static func total(of counter: (MessageStats) -> Measured?, in channels: [ChannelInfo]) -> Int {
         channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
     }
 
     /// Names a kind of message that RabbitMQ counts as dropped although it arrives, such as "direct replies". Nil if
     /// these channels cannot have published any such message.
-    private func messagesMiscountedAsDropped(_ channels: [ChannelInfo], in vhost: String) -> String? {
+    func messagesMiscountedAsDropped(_ channels: [ChannelInfo], in vhost: String) -> String? {
         if snapshot.broker.has(.countsDelayedAsDropped), vhostsWithDelayedExchange.contains(vhost) {
             return "delayed messages"
         }
@@ -120,7 +131,7 @@ extension Auditor {
     }
 
     /// A client name that stays the same when the client reconnects, so that an ignore file can refer to it.
-    private static func clientName(_ details: ChannelDetails?, user: String?) -> String {
+    static func clientName(_ details: ChannelDetails?, user: String?) -> String {
         details?.client.given ?? "\(user ?? "?")@\(details?.peerHost ?? "?")"
     }
 }

@@ -176,9 +176,17 @@ extension Auditor {
             reasons.append(reason)
         }
         guard let target = targets.first, let reason = reasons.first else { return nil }
+        let steps = [step(to: exchange), Path.Step(.queue, target.name, via: route.key ?? "", isWeak: true)]
+        if reason == Self.whenFull, let limited = queuesByID[target], onlyProtectsDisk(limited) {
+            return finding(
+                .deadLetterUnsafe, .note, queue, behind: steps,
+                loss:
+                    "\(deadLetterDescription(of: queue)) go to \(target.name), and are lost beyond its limit of \(limited.limitWords).",
+                remedy: "Move or save the messages of \(target.name) before it is full.")
+        }
         return finding(
             .deadLetterUnsafe, .warning, queue,
-            behind: [step(to: exchange), Path.Step(.queue, target.name, via: route.key ?? "", isWeak: true)],
+            behind: steps,
             loss: "\(deadLetterDescription(of: queue)) go to \(target.name), and are lost when that queue \(reason).",
             remedy: "Make \(target.name) as safe as this queue, with no length limit.")
     }
@@ -196,12 +204,23 @@ extension Auditor {
         // that dead-letters into itself does not count as less safe than itself.
         let losesWhenFull =
             target.limitsLength && target.refusesWhenFull && !source.keepsDeadLetters && target !== source
-        return losesWhenFull ? "is full" : nil
+        return losesWhenFull ? Self.whenFull : nil
     }
+
+    /// Whether a queue's limits are only there to keep it from filling the disk, and it has not reached them.
+    private func onlyProtectsDisk(_ queue: AuditedQueue) -> Bool {
+        guard queue.refusesWhenFull, let bytes = queue.maxBytes, bytes >= Self.megabyte,
+            queue.maxLength ?? .max >= bytes / Self.minBytesPerMessage
+        else { return false }
+        return snapshot.losses.isMeasured
+            ? !snapshot.losses.fullQueues.contains(queue.id) : queue.info.messages ?? 0 == 0
+    }
+
+    private static let whenFull = "is full"
 
     /// When a queue that breaks a rule loses its messages, worded to complete "… are lost when that queue".
     private static let weaknesses: [Rule: String] = [
-        .transientQueue: "is lost in a restart", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
+        .transientQueue: "is lost in a restart", .autoDeleteQueue: "loses its last consumer", .dropHead: whenFull,
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
     ]
 

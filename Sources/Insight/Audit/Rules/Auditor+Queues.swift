@@ -79,33 +79,55 @@ extension Auditor {
     /// dead-letter into it.
     private func dropHeadFinding(for queue: AuditedQueue, holdsDeadLetters: Bool) -> Finding? {
         guard queue.dropsHead else { return nil }
-        let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
         var loss =
-            "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
+            "Beyond \(queue.limitWords) the oldest messages are dropped, although they "
             + "were confirmed."
         if hasPriorities(queue) { loss += " If messages have priorities, the most urgent one is dropped first." }
         // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a note.
         let severity: Severity = queue.overflow == "drop-head" ? .note : .warning
 
-        let remedy: String
-        let changes: [FixStep]
         if holdsDeadLetters {
             // For a dead-letter queue, reject-publish does not help, because most source queues ignore the nack.
-            remedy = "Remove the limit: a full queue also loses the dead letters that it refuses."
-            changes = []
-        } else if let advice = deadLetterPolicyAdvice(of: queue) {
-            // A policy was meant to give this queue a dead-letter exchange, so the fix applies that exchange.
-            remedy = advice
-            changes = addingDeadLetters(to: queue)
-        } else {
-            remedy = "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange."
-            // In a classic queue, `x-overflow` overrides any policy, so the only fix is a dead-letter exchange.
-            let hasFixedOverflow = queue.kind == .classic && queue.hasArgument("overflow")
-            changes =
-                hasFixedOverflow
-                ? addingDeadLetters(to: queue) : addingPolicySettings(["overflow": "reject-publish"], to: queue)
+            return finding(
+                .dropHead, severity, queue, loss: loss,
+                remedy: "Remove the limit: a full queue also loses the dead letters that it refuses.")
         }
-        return finding(.dropHead, severity, queue, loss: loss, remedy: remedy, changes: changes)
+        // A policy may have been meant to give this queue a dead-letter exchange. The fix then applies that exchange.
+        let remedy =
+            deadLetterPolicyAdvice(of: queue)
+            ?? "Add a dead-letter queue with a byte limit. That works with any publisher, but messages beyond that limit are still lost. "
+            + "Or set overflow to reject-publish. Each publisher must then handle nacks, and its retries create duplicates in other queues."
+        var finding = finding(
+            .dropHead, severity, queue, loss: loss, remedy: remedy, changes: addingDeadLetters(to: queue))
+        // In a classic queue, `x-overflow` overrides any policy.
+        let hasFixedOverflow = queue.kind == .classic && queue.hasArgument("overflow")
+        let refusing =
+            hasFixedOverflow ? [] : fixIfOfferable(addingPolicySettings(["overflow": "reject-publish"], to: queue))
+        if finding.changes.isEmpty {
+            finding.changes = refusing
+        } else if !refusing.isEmpty {
+            finding.alternative = Finding.Alternative(label: "refuse new messages instead", changes: refusing)
+        }
+        return finding
+    }
+
+    static let megabyte = 1_000_000
+    /// What even an empty message is assumed to take on the disk. A byte limit counts only bodies.
+    static let minBytesPerMessage = 1_000
+    /// The range of the ``overflowBudget``, and its value if the free disk space is unknown.
+    private static let overflowMegabytes = (min: 1, max: 1_000, unknown: 100)
+
+    /// The bytes that a new dead-letter queue may hold: a tenth of what any node can write before its disk alarm, once
+    /// the queues of earlier fixes are full.
+    static func overflowBudget(on nodes: [NodeInfo], beside queues: [AuditedQueue]) -> Int {
+        let spare = nodes.compactMap { node in
+            node.diskFree.map { $0 / megabyte - (node.diskFreeLimit ?? 0) / megabyte }
+        }
+        let promised = queues.filter { $0.name.hasSuffix(".dead-letters") }.reduce(0) {
+            $0 + ($1.maxBytes ?? 0) / megabyte
+        }
+        let share = spare.min().map { ($0 - promised) / 10 } ?? overflowMegabytes.unknown
+        return min(max(share, overflowMegabytes.min), overflowMegabytes.max) * megabyte
     }
 
     private func messageExpiryFinding(for queue: AuditedQueue) -> Finding? {
@@ -215,7 +237,7 @@ extension Auditor {
 
     /// The changes that give a queue a dead-letter exchange. If a policy that matches the queue but is not in effect
     /// names one, that exchange is used. Otherwise the queue gets its own dead-letter queue, through the default
-    /// exchange.
+    /// exchange. If that gets the overflow of a full queue, it is limited too, so that it cannot fill the disk.
     func addingDeadLetters(to queue: AuditedQueue) -> [FixStep] {
         if let ignoredPolicy = deadLetterPolicy(of: queue) {
             return addingPolicySettings(ignoredPolicy.definition, to: queue)
@@ -228,7 +250,8 @@ extension Auditor {
         ]
         settings.merge(atLeastOnceSettings(for: queue) ?? [:]) { _, new in new }
         let policySteps = addingPolicySettings(settings, to: queue)
-        return policySteps.isEmpty ? [] : addingSafeQueue(target) + policySteps
+        return policySteps.isEmpty
+            ? [] : addingSafeQueue(target, maxBytes: queue.dropsHead ? overflowBudget : nil) + policySteps
     }
 
     /// The policy settings for at-least-once dead-lettering. Nil if a policy cannot enable it for this queue, or if the

@@ -15,12 +15,15 @@ struct Auditor {
     /// The queues that are not audited: exclusive queues, and queues of a type that a plugin provides.
     private let unaudited: Set<QueueID>
     let consumers: [QueueID: [ConsumerInfo]]
+    let channelsByVhost: [String: [ChannelInfo]]
     /// The channels whose consumers share one prefetch.
     let channelsWithGlobalPrefetch: Set<String>
     /// The vhosts that have an exchange of the delayed-message plugin.
     let vhostsWithDelayedExchange: Set<String>
     /// The names of the nodes. If the user may not list them, these are the nodes that the queues mention.
     let nodes: [String]
+    /// The byte limit of a new queue for the overflow of a full one.
+    let overflowBudget: Int
 
     /// Builds the indexes that the rules share. The rules themselves run in ``findings``.
     init(_ snapshot: BrokerSnapshot) {
@@ -35,10 +38,12 @@ struct Auditor {
             queues: snapshot.queues.map(\.id), exchanges: snapshot.exchanges, bindings: snapshot.bindings,
             policies: policies)
         queues = snapshot.queues.compactMap { AuditedQueue($0, policies, on: snapshot.broker, nodes: snapshot.nodes) }
+        overflowBudget = Self.overflowBudget(on: snapshot.nodes, beside: queues)
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { _, last in last }
         unaudited = Set(snapshot.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: snapshot.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
         vhostsWithDelayedExchange = Set(snapshot.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
+        channelsByVhost = Dictionary(grouping: snapshot.channels) { $0.vhost ?? "" }
         channelsWithGlobalPrefetch = Set(snapshot.channels.filter { ($0.globalPrefetchCount ?? 0) > 0 }.map(\.name))
         let mentionedNodes = snapshot.queues.lazy.flatMap {
             ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 }
@@ -71,7 +76,7 @@ struct Auditor {
         for queue in queues {
             findingsByQueue[queue.id] =
                 lifetimeFindings(for: queue) + limitFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
-                + retryFindings(for: queue)
+                + retryFindings(for: queue) + refusalFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
                 + replicaFindings(for: queue)
         }
         var allFindings = publisherFindings + exchangeFindings + leaderFindings + forwarderFindings
@@ -175,14 +180,19 @@ struct Auditor {
     }
 
     /// The steps that declare a queue for messages that would otherwise be lost, as safely as this broker allows. Empty
-    /// if the queue exists.
-    func addingSafeQueue(_ id: QueueID) -> [FixStep] {
+    /// if the queue exists. With `maxBytes`, the queue refuses messages beyond that size.
+    func addingSafeQueue(_ id: QueueID, maxBytes: Int? = nil) -> [FixStep] {
         guard queuesByID[id] == nil else { return [] }
         let isQuorum = snapshot.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
         if snapshot.broker.has(.defaultDeliveryLimitNowOrLater), isQuorum {
             // Otherwise RabbitMQ 4's default delivery limit could drop the messages that this queue is meant to keep.
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
+        }
+        if let maxBytes {
+            arguments["x-max-length-bytes"] = .integer(maxBytes)
+            arguments["x-max-length"] = .integer(maxBytes / Self.minBytesPerMessage)
+            arguments["x-overflow"] = "reject-publish"
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
         // The new queue's name may match the very policy that causes the loss. So if any policy matches, first override

@@ -1,4 +1,7 @@
 package import Foundation
+import WarrenConfig
+package import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenPOSIX
 
 /// The file to which every change is appended, one JSON object per line. Only its owner can read it.
@@ -20,7 +23,28 @@ package struct ActionLog: Sendable {
 
     /// Appends one line.
     /// - Throws: If the file cannot be written.
-    package func append(_ record: ActionRecord) throws { try file.appendLines([record], called: "the action log") }
+    package func append(_ record: ActionRecord) throws(EndpointError) {
+        do { try file.appendLines([record], called: "the action log") } catch {
+            throw failure(
+                (error as? CocoaError)?.userInfo[NSLocalizedFailureReasonErrorKey] as? String ?? error.systemReason)
+        }
+    }
+
+    /// Throws the error of ``append(_:)`` if it can be foreseen. It creates nothing.
+    func checkWritable() throws(EndpointError) {
+        let path = file.path(percentEncoded: false)
+        if let obstacle = DiskSpace.obstacle(toWriting: path) { throw failure(obstacle) }
+        // An existing file may have room in its last block.
+        let needsBlock = !FileManager.default.fileExists(atPath: path)
+        if needsBlock, DiskSpace(at: path)?.freeBytes == 0 { throw failure("the disk is full") }
+    }
+
+    private func failure(_ reason: String) -> EndpointError {
+        .diskFailed(
+            reason:
+                "cannot write the action log \(file.path(percentEncoded: false)): \(reason); set XDG_STATE_HOME to another directory"
+        )
+    }
 
     /// Returns the moves whose process was killed and that have not been reported yet. Appends an end record for each,
     /// so that it is reported only once. Call this before this process starts a move.
@@ -73,8 +97,13 @@ extension URL {
     package func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
         let path = path(percentEncoded: false)
         func failure(_ what: String) -> CocoaError {
-            let text = "cannot \(what) \(name) \(path): \(String(cString: strerror(errno)))"
-            return CocoaError(.fileWriteUnknown, userInfo: [NSFilePathErrorKey: path, NSLocalizedDescriptionKey: text])
+            let reason = String(cString: strerror(errno))
+            let text = "cannot \(what) \(name) \(path): \(reason)"
+            return CocoaError(
+                .fileWriteUnknown,
+                userInfo: [
+                    NSFilePathErrorKey: path, NSLocalizedDescriptionKey: text, NSLocalizedFailureReasonErrorKey: reason,
+                ])
         }
         try FileManager.default.createDirectory(
             at: deletingLastPathComponent(), withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
@@ -84,6 +113,8 @@ extension URL {
         let descriptor = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw failure("open") }
         defer { close(descriptor) }
+        // A partial write sets no error, and means that the disk is full.
+        errno = ENOSPC
         guard write(descriptor, data, data.count) == data.count else { throw failure("write") }
         return Int(lseek(descriptor, 0, SEEK_CUR))
     }

@@ -1,7 +1,7 @@
 package import Foundation
 import WarrenBasics
 package import WarrenManagementModel
-package import WarrenMessagesModel
+import WarrenMessagesModel
 
 extension ActionRecord {
     /// The warning about a move whose process was killed. `shorten` can abbreviate the destination, because a long path
@@ -27,7 +27,8 @@ extension ActionRecord {
             case .converted(let conversion):
                 count = conversion.moved
                 error = conversion.problem
-            case .accepted, .compared, .published: break
+            case .purgedAbout(let count): estimatedCount = count
+            case .accepted, .unchanged, .declared, .closed, .compared, .published: break
             }
         case .failure(let failure):
             outcome = failure.leavesResultUnknown ? .unknown : .failed
@@ -37,31 +38,6 @@ extension ActionRecord {
 }
 
 extension ActionLog {
-    /// Logs a change that is made from the command line, before and after `run`, as the console does. Nothing runs if
-    /// the first line cannot be written. `result` converts the value that `run` returns into the result to log.
-    /// - Throws: The error of `run`, or that of the log.
-    package func record<Value>(
-        _ record: ActionRecord, result: (Value) -> MutationResult, _ run: () async throws -> Value
-    ) async throws -> Value {
-        try append(record)
-        let outcome: Result<Value, EndpointError>
-        do { outcome = .success(try await run()) } catch let error as EndpointError { outcome = .failure(error) }
-        var endRecord = record
-        endRecord.end(with: outcome.map(result), at: Date())
-        try append(endRecord)
-        return try outcome.get()
-    }
-
-    /// Logs a move of messages before and after `run`, which performs it. `endpoint` is the broker's address.
-    package func record(_ order: MoveOrder, at endpoint: String, _ run: () async throws -> MoveTally) async throws
-        -> MoveTally
-    {
-        let startRecord = ActionRecord(
-            action: order.verbs.plain, kind: "queue", target: order.from, settings: order.logged, endpoint: endpoint,
-            time: Date())
-        return try await record(startRecord, result: { .moved($0, by: order) }, run)
-    }
-
     /// The directory for copies of a broker's messages. Each broker has its own, so that no copy is restored to another
     /// one by mistake. `broker` is the name of its context, or its first address.
     package func copies(of broker: String) -> String {

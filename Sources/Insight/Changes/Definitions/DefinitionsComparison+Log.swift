@@ -21,14 +21,4 @@ extension DefinitionsComparison {
     package var sentCountsByKind: [String: JSONValue] {
         Dictionary(grouping: differences.filter(\.isSent), by: \.item.id.kind.noun).mapValues { .integer($0.count) }
     }
-
-    /// Imports the differences, and writes a line to the action log before and after the import, as the console does.
-    package func send(to endpoint: any Inspecting, log: ActionLog) async throws {
-        let target = ObjectID(vhost: request.vhost ?? "", name: request.source.name)
-        let record = ActionRecord(
-            action: "import", kind: "definitions", target: target, settings: sentCountsByKind,
-            endpoint: endpoint.address,
-            time: Date())
-        try await log.record(record, result: { .accepted }) { try await send(to: endpoint) }
-    }
 }

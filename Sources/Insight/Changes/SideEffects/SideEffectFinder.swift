@@ -9,7 +9,7 @@ struct SideEffectFinder {
     typealias Part = TopologyExcerpt.Part
 
     /// Messages on their way to an exchange.
-    private struct Batch {
+    private struct Batch: Hashable {
         let exchange: ObjectID
         /// The routing key; nil if the messages keep their original keys, which are not known here.
         let key: String?
@@ -37,6 +37,8 @@ struct SideEffectFinder {
     private var readyCounts: [QueueID: Int] = [:]
     private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
+    /// The routes that were followed already, because thousands of queues may share one dead-letter exchange.
+    private var deadLetterTargets: [Batch: [QueueID]] = [:]
 
     /// Computes the ``effects`` and ``edits`` of making all these changes together.
     /// - Throws: The first part of the topology that is needed but has not been read.
@@ -86,7 +88,7 @@ struct SideEffectFinder {
         // Purged messages are not dead-lettered.
         case .purgeQueue: break
         // These changes alter no declaration that others use. `FaultImpact` predicts the effects of a fault.
-        case .rearrangeReplicas, .enableFeatureFlag, .injectFault, .testTraffic: break
+        case .rearrangeReplicas, .moveLeaders, .enableFeatureFlag, .injectFault, .testTraffic, .endTestTraffic: break
         }
     }
 
@@ -305,7 +307,7 @@ struct SideEffectFinder {
         if queue.autoDelete == true {
             effects.autoDeleteQueues.append(measuredQueue)
         } else if let expires {
-            warn(.queueExpires(milliseconds: expires), of: queue.name)
+            warn(.newLoss(LossCondition(kind: .deletedAfterMilliseconds, threshold: expires)), of: queue.name)
         }
     }
 
@@ -364,7 +366,8 @@ struct SideEffectFinder {
                 type: queue.type, arguments: queue.arguments, policy: old.definition, on: broker.traits)
             let rules = QueueRules(
                 type: queue.type, arguments: queue.arguments, policy: new.definition, on: broker.traits)
-            warnOfExpiry(in: queue, from: oldRules, to: rules)
+            try compareLosses(of: queue, from: oldRules, to: rules)
+            if oldRules.keepsDeadLetters, !rules.keepsDeadLetters { try endAtLeastOnce(in: queue.id) }
             newRules[queue.id] = rules
             if mayPushOutMessages(of: queue, from: oldRules, to: rules, on: broker) {
                 newlyLimitedQueues.append((queue.id, rules))
@@ -423,18 +426,36 @@ struct SideEffectFinder {
         if !isOldPolicyEdited { warn(.policyReplaced(old), of: object.name) }
     }
 
-    /// Warns if the new rules shorten a queue's message TTL or its own expiry, or may shorten a stream's retention.
-    private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
-        func loweredValue(_ key: String) -> Int? {
-            guard let value = new[key]?.integerValue else { return nil }
-            return value < (old[key]?.integerValue ?? .max) ? value : nil
+    /// Warns of each condition under which a queue will give up messages that it keeps now.
+    private mutating func compareLosses(of queue: QueueInfo, from old: QueueRules, to new: QueueRules) throws(Part) {
+        let before = LossCondition.all(of: old, keepsDeadLetters: try keepsDeadLetters(of: queue.id, old))
+        let after = LossCondition.all(of: new, keepsDeadLetters: try keepsDeadLetters(of: queue.id, new))
+        for condition in after where !before.contains(where: { $0.covers(condition) }) {
+            // The broker does not report a stream's size or age, so only the upper bound of its loss is known.
+            let count = queue.type == .stream ? try topology.queueWithStatistics(queue.id)?.messages : nil
+            if queue.type == .stream, count ?? .max > BlastRadius.typedNameLimit { effects.mayLoseMany = true }
+            warn(.newLoss(condition), of: queue.name + (count.map { " (up to \($0.counting("message")))" } ?? ""))
         }
-        if let ttl = loweredValue("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
-        if let time = loweredValue("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
-        let hasNewAge = new["max-age"] != nil && new["max-age"] != old["max-age"]
-        if queue.type == .stream, hasNewAge || loweredValue("max-length-bytes") != nil {
-            warn(.retention, of: queue.name)
-        }
+    }
+
+    /// Whether the dead letters of a queue with these rules can reach another queue, or wait until they do.
+    private mutating func keepsDeadLetters(of id: QueueID, _ rules: QueueRules) throws(Part) -> Bool {
+        guard let exchange = rules.deadLetterExchange else { return false }
+        if rules.keepsDeadLetters { return true }
+        let letter = Batch(exchange: ObjectID(vhost: id.vhost, name: exchange), key: rules.deadLetterKey, count: 1)
+        if deadLetterTargets[letter] == nil { deadLetterTargets[letter] = Array(try targets(of: letter).keys) }
+        return deadLetterTargets[letter, default: []].contains { $0 != id }
+    }
+
+    /// Records that a queue stops keeping its dead letters until their target confirms them.
+    private mutating func endAtLeastOnce(in id: QueueID) throws(Part) {
+        warn(.atLeastOnceEnds, of: id.name)
+        guard try topology.broker().has(.dropsWaitingDeadLetters), let queue = try topology.queueWithStatistics(id)
+        else { return }
+        if queue.messages == nil { effects.mayLoseMany = true }
+        // The total is more recent than its parts.
+        let waiting = queue.heldBack - min(queue.heldBack, max(0, queue.messagesDelayed ?? 0))
+        if waiting > 0 { effects.deletedDeadLetters[id] = waiting }
     }
 
     // MARK: Messages
@@ -459,7 +480,8 @@ struct SideEffectFinder {
             return warn(.unknownCount, of: queue.name)
         }
         let total = [readyBefore, count].saturatedSum
-        let excess = rules.excess(of: total, in: queue)
+        let delayed = try topology.broker().has(.limitCountsDelayed) ? queue.messagesDelayed ?? 0 : 0
+        let excess = min(total, rules.excess(of: [total, delayed].saturatedSum, in: queue))
         readyCounts[queue.id] = total - excess
         guard excess > 0 else { return }
         var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
@@ -594,7 +616,9 @@ extension QueueRules {
     /// size of the messages in `queue`.
     fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {
         var capacity = maxLength ?? .max
-        if let maxBytes, let bytes = queue.messageBytesReady, let count = queue.messagesReady, count > 0, bytes > 0 {
+        if let maxBytes, let bytes = queue.messageBytesReady, let ready = queue.messagesReady, ready > 0, bytes > 0 {
+            // The broker counts the bytes of delayed messages as ready.
+            let count = [ready, queue.messagesDelayed ?? 0].saturatedSum
             let meanSize = max(1, bytes / count)
             capacity = min(capacity, maxBytes / meanSize)
         }

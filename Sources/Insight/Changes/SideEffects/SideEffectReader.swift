@@ -73,6 +73,7 @@ struct SideEffectReader {
             let plan = try conversions[0].plan.get()
             effects.planWarnings += plan.warnings
             effects.planDetails += plan.details
+            effects.conversionStage = plan.stage
             return
         }
         // Leave out the first line of each plan, which is only its summary.
@@ -210,13 +211,16 @@ extension SideEffects {
     /// precise finding is left out.
     fileprivate func alreadyReports(_ finding: Finding) -> Bool {
         let subject = finding.subject.id
-        if finding.rule == .dropHead { return overflows[subject] != nil }
+        if finding.rule == .dropHead, overflows[subject] != nil { return true }
         return warnings.contains { warning, names in
             switch (finding.rule, warning) {
             case (.deadLetterMissing, .deadLettersLost), (.brokenAlternate, .alternateLost),
                 (.shovelWithoutTarget, .shovelDrops),
                 (.shovelWithoutTarget, .shovelStalls), (.shovelWithoutTarget, .shovelRedeclares):
                 names.contains(subject.name)
+            case (.dropHead, .newLoss(let loss)):
+                [.dropsBeyondMessages, .dropsBeyondBytes].contains(loss.kind) && names.contains(subject.name)
+            case (.deliveryLimit, .newLoss(let loss)): loss.kind == .dropsAfterFailures && names.contains(subject.name)
             default: false
             }
         }

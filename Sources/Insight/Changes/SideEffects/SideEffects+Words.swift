@@ -11,6 +11,9 @@ extension SideEffects {
             backlogSentences,
             Self.deletionSentence(exclusiveQueues, "exclusive queue"),
             Self.deletionSentence(autoDeleteQueues, "auto-delete queue"),
+            sentence(counting: deletedDeadLetters) { total, names in
+                "Deletes \(total) waiting to be dead-lettered from \(names)."
+            },
             sentence(counting: droppingOverflows.mapValues(\.count)) { total, names in
                 "A length limit drops \(total) from the head of \(names)."
             },
@@ -135,10 +138,9 @@ extension SideEffects.Warning {
             "The super stream \(superStream) loses partitions: \(names). Its keys may go to other partitions, out of order."
         case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."
         case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
-        case .messagesExpire(let time): "Messages expire after \(time.asDuration) in \(names)."
-        case .queueExpires(let time):
-            "Queues are deleted with their messages after \(time.asDuration) without use: \(names)."
-        case .retention: "Streams discard their oldest segments to meet the new retention: \(names)."
+        case .newLoss(let condition): condition.sentence(about: names)
+        case .atLeastOnceEnds:
+            "At-least-once dead-lettering ends in \(names). Waiting dead letters are deleted, and new ones are lost if their target does not take them."
         case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
         case .appliesToQuorumQueues:
             "Without ha-mode, the policy's other settings also apply to these quorum queues: \(names)."

@@ -1,10 +1,12 @@
 import WarrenAudit
 package import WarrenManagementModel
+package import WarrenMessagesModel
 import WarrenTopology
 
 /// Everything that a change does besides the change itself. Dialogs, forms and commands all show this value.
 ///
-/// ``SideEffectFinder`` computes the side effects. `SideEffectPropertyTests` compares them with what real brokers do.
+/// ``SideEffectFinder`` computes the side effects. `SideEffectPropertyTests` and `test_predictions.py` compare them with
+/// what real brokers do.
 package struct SideEffects: Hashable, Sendable {
     /// Messages that a queue pushes out at its length limit.
     package struct Overflow: Hashable, Sendable {
@@ -34,9 +36,8 @@ package struct SideEffects: Hashable, Sendable {
         case starved(exchange: String)
         case partition(superStream: String)
         case deadLettersLost, alternateLost
-        case messagesExpire(milliseconds: Int)
-        case queueExpires(milliseconds: Int)
-        case retention
+        case newLoss(LossCondition)
+        case atLeastOnceEnds
         case mirrorsEnd
         case appliesToQuorumQueues
         case policyReplaced(String)
@@ -53,9 +54,13 @@ package struct SideEffects: Hashable, Sendable {
     /// How many dead letters each queue gets, and how many it refuses because it is full.
     package var deadLetters: [QueueID: Int] = [:]
     package var refusedDeadLetters: [QueueID: Int] = [:]
+    /// How many waiting dead letters each queue deletes, because its at-least-once dead-lettering ends.
+    package var deletedDeadLetters: [QueueID: Int] = [:]
     /// The names of the objects that each warning is about.
     package var warnings: [Warning: Set<String>] = [:]
 
+    /// Whether a warning stands for an immediate loss that cannot be counted and may be large.
+    var mayLoseMany = false
     /// The backlogs that are deleted because their shovels or links stop.
     var backlogs: [Backlog] = []
     /// The shovels and links that keep their messages when they stop, and may send those in flight again.
@@ -63,6 +68,8 @@ package struct SideEffects: Hashable, Sendable {
     /// Sentences from the plans of moves and conversions: their warnings, and the details of what they will do.
     package var planWarnings: [String] = []
     package var planDetails: [String] = []
+    /// How far an earlier run has got, if the change converts a single queue.
+    package var conversionStage: ConversionPlan.Stage?
     /// Whether a plain "yes" is not enough to confirm, because a plan gives up a safeguard against losing messages.
     package var needsOwnConfirmation = false
     /// The warnings and critical findings that the audit would add.
@@ -84,7 +91,8 @@ package struct SideEffects: Hashable, Sendable {
         // Build a value that has only the fields that need no confirmation. It equals `self` exactly if all other
         // fields are empty.
         let harmless = SideEffects(
-            mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings, notChecked: notChecked)
+            mayResend: mayResend, planDetails: planDetails, conversionStage: conversionStage,
+            expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless
     }
 
@@ -92,14 +100,14 @@ package struct SideEffects: Hashable, Sendable {
     package var endangersMessages: Bool { mayDestroyMessages || !warnings.isEmpty || !findings.isEmpty }
 
     /// Whether the side effects destroy messages whose number is unknown.
-    package var losesUncountedMessages: Bool { backlogs.contains { $0.count == nil } }
+    package var losesUncountedMessages: Bool { mayLoseMany || backlogs.contains { $0.count == nil } }
 
     /// Whether the side effects may destroy messages, now or later.
     var mayDestroyMessages: Bool {
         if lostMessages > 0 || !backlogs.isEmpty || findings.contains(where: { $0.rule == .dropHead }) { return true }
         return warnings.keys.contains { warning in
             switch warning {
-            case .unknownCount, .unknownPattern, .unknownRoute, .messagesExpire, .queueExpires, .retention: true
+            case .unknownCount, .unknownPattern, .unknownRoute, .newLoss, .atLeastOnceEnds: true
             default: false
             }
         }
@@ -109,7 +117,8 @@ package struct SideEffects: Hashable, Sendable {
     package var lostMessages: Int {
         let deletedCounts = (exclusiveQueues + autoDeleteQueues).compactMap(\.messages)
         let droppedCounts = overflows.values.filter { !$0.isDeadLettered }.map(\.count)
-        return (deletedCounts + droppedCounts + backlogs.compactMap(\.count) + refusedDeadLetters.values).saturatedSum
+        let deadLetterCounts = Array(refusedDeadLetters.values) + deletedDeadLetters.values
+        return (deletedCounts + droppedCounts + backlogs.compactMap(\.count) + deadLetterCounts).saturatedSum
     }
 
     package static let empty = SideEffects()

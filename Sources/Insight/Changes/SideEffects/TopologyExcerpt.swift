@@ -385,21 +385,8 @@ struct TopologyExcerpt: Sendable {
         vhostsWithAllBindings.insert(vhost)
     }
 
-    /// Updates the message counts in `measuredQueues` from a list without statistics. Such a list is current, whereas
-    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since.
     private mutating func updateCounts(from currentQueues: [QueueInfo]) {
-        for queue in currentQueues {
-            guard let entry = measuredQueues[queue.id], var updatedQueue = entry, let ready = queue.messagesReady
-            else { continue }
-            // Scale the byte count, assuming that the mean message size is unchanged.
-            if let bytes = updatedQueue.messageBytesReady, let count = updatedQueue.messagesReady, count > 0 {
-                updatedQueue.messageBytesReady = (bytes / count) &* ready
-            }
-            updatedQueue.messages = queue.messages
-            updatedQueue.messagesReady = ready
-            updatedQueue.messagesUnacknowledged = queue.messagesUnacknowledged
-            measuredQueues[queue.id] = updatedQueue
-        }
+        for queue in currentQueues { measuredQueues[queue.id]??.updateCounts(from: queue) }
     }
 
     /// Returns the queues with `effectivePolicyDefinition` filled in from the vhost's policies, because RabbitMQ 3.10

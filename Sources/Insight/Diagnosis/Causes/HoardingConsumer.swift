@@ -58,7 +58,7 @@ struct HoardingConsumer: ProblemRule {
         let limitPrefetch = Remedy("Give the consumers a small prefetch (basic.qos).")
         guard heldByOthers != nil else { return [limitPrefetch] }
         return [
-            limitPrefetch,
+            limitPrefetch, .restartWorker,
             Remedy(
                 .closeConnection,
                 "Close its connection to share its messages among the others. Those in progress may be processed twice."

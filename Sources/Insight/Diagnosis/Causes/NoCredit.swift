@@ -34,6 +34,7 @@ struct NoCredit: ProblemRule {
     var remedies: [Remedy] {
         [
             Remedy("Make the application grant credit again after it has used it up."),
+            .restartWorker,
             Remedy(.closeConnection, "Close its connection, so that it reconnects with new credit."),
         ]
     }

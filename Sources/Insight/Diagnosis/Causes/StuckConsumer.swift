@@ -95,6 +95,7 @@ struct StuckConsumer: ProblemRule {
         let count = Set(clients.map(\.connection)).count
         let connections = count > 1 ? "their \(count) connections" : "the connection of \(client.name)"
         return [
+            .restartWorker,
             Remedy(
                 .closeConnection, "Close \(connections): the held messages are requeued, and may be processed twice."),
             investigate,

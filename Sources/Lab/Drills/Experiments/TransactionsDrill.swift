@@ -12,6 +12,8 @@ struct TransactionsDrill {
     private static let messagesPerTransaction = 100
     /// How many times a node is crashed during a commit.
     private static let crashCount = 5
+    private static let commitsToFullQueue = 50
+    private static let limitOfFive: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
 
     func run() async throws {
         try await bench.check(
@@ -26,6 +28,11 @@ struct TransactionsDrill {
             "A commit is all or nothing when one queue is full.",
             did: "Committed 10 messages to each of two queues; one is limited to 5 and rejects the rest.",
             checkFullQueue)
+        try await bench.check(
+            "A commit that succeeds has stored its message, even in a full quorum queue.",
+            did:
+                "Committed \(Self.commitsToFullQueue) messages, one at a time, to a quorum queue that is limited to 5 and rejects the rest.",
+            checkFullQuorumQueue)
         try await bench.check(
             "A crash during a commit leaves all or nothing.",
             did: "Committed to three queues without a pause, and \(bench.crashVerb) the client's node, up to "
@@ -99,9 +106,8 @@ struct TransactionsDrill {
     /// Commits 10 messages to each of two queues, one of which has room for only 5. The transaction is atomic if both
     /// queues get all 10, or if the commit fails and both stay empty.
     private func checkFullQueue() async throws -> Outcome {
-        let limit: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
         let freeQueue = try await bench.declareQueue("free", on: bench.first)
-        let fullQueue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
+        let fullQueue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(Self.limitOfFive))
         let client = try await transactionalClient(at: bench.first)
         for queue in [freeQueue, fullQueue] { client.publish(0..<10, to: .queue(queue)) }
         var answer = "succeeded"
@@ -121,6 +127,28 @@ struct TransactionsDrill {
         return atomicityOutcome(
             counts == [expectedCount, expectedCount],
             "The commit \(answer); the queues have \(counts.listed) messages.\(overflowNote)")
+    }
+
+    /// Commits until the broker refuses, and then counts the messages in the queue.
+    private func checkFullQuorumQueue() async throws -> Outcome {
+        let arguments = FieldTable.quorum(members: bench.nodes.count).with(Self.limitOfFive)
+        let queue = try await bench.declareQueue("full-quorum", on: bench.first, arguments)
+        let client = try await transactionalClient(at: bench.first)
+        var committed = 0
+        var refusal = ""
+        do {
+            while committed < Self.commitsToFullQueue {
+                client.publish(committed..<committed + 1, to: .queue(queue))
+                try await client.call(TxCommit())
+                committed += 1
+            }
+        } catch ClientError.refused(let code, let text) {
+            refusal = " The next commit failed with \(code) \(text)."
+        }
+        let lost = committed - (try await bench.count(queue, at: bench.first, becoming: committed) ?? 0)
+        return atomicityOutcome(
+            lost == 0, "\(committed) commits succeeded, and \(lost) of their messages were lost.\(refusal)",
+            figures: ["committed": committed, "lost": lost])
     }
 
     /// Returns the outcome of an atomicity check; `saw` is the observation for the report. Only Warren promises that a

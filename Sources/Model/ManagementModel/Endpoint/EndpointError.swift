@@ -22,6 +22,10 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case noUsableListener(host: String, reason: String)
     /// The operation did not begin, and nothing was changed.
     case notBegun(_ what: String, reason: String)
+    /// Warren did not send the change, because the broker is locked or the user lacks a permission.
+    case notPermitted(reason: String)
+    /// A disk of this machine is full or cannot be written. The reason names the path.
+    case diskFailed(reason: String)
     /// The command that opens a tunnel to the broker has failed, so no request was sent.
     case tunnelFailed(reason: String)
     /// The saved connection settings (the context) name a user but no source for the password, so no request was sent.
@@ -53,6 +57,14 @@ extension EndpointError {
     package var leavesResultUnknown: Bool {
         switch self {
         case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, .connectionClosed, _): true
+        default: false
+        }
+    }
+
+    /// Whether Warren itself has stopped a change before sending it.
+    package var isBeforeSending: Bool {
+        switch self {
+        case .notBegun, .notPermitted, .diskFailed: true
         default: false
         }
     }
@@ -93,7 +105,7 @@ extension EndpointError: CustomStringConvertible {
                 "the broker refused AMQP at \(host): \(reason)"
             case .notBegun(let what, let reason):
                 "\(what) did not begin: \(reason)"
-            case .tunnelFailed(let reason):
+            case .tunnelFailed(let reason), .notPermitted(let reason), .diskFailed(let reason):
                 reason
             case .passwordMissing:
                 "no password is saved; Warren asks for it when you open the context"

@@ -10,3 +10,10 @@ extension JSONValue {
         return String(decoding: data, as: UTF8.self)
     }
 }
+
+extension [String: JSONValue] {
+    /// Arguments or settings for a sentence, sorted by name: `dead-letter-exchange="" max-length=5`.
+    package var pairs: String {
+        sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value == "" ? "\"\"" : "\($0.value)")" }.joined(separator: " ")
+    }
+}

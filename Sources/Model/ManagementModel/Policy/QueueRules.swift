@@ -60,7 +60,8 @@ package struct QueueRules: Hashable, Sendable {
         let argumentName = "x-" + setting
         guard let policyValue = policy[setting] else { return arguments[argumentName] == nil ? nil : .argument }
         guard let argumentValue = arguments[argumentName] else { return .policy }
-        // This is the one setting for which the policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
+        if type == .stream, broker.has(.policyOverridesRetention) { return .policy }
+        // In a queue, only this setting of a policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
         if setting == "overflow", type == .quorum || broker.has(.policyOverridesOverflow) { return .policy }
         guard Self.limits.contains(setting) else { return .argument }
         if setting == "delivery-limit", broker.has(.negativeLimitIsZero) {
@@ -129,8 +130,8 @@ package struct QueueRules: Hashable, Sendable {
     /// confirm them.
     package var wantsAtLeastOnce: Bool { type == .quorum && text("dead-letter-strategy") == "at-least-once" }
 
-    /// Whether at-least-once dead-lettering is in force, which also requires `reject-publish`.
-    package var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
+    /// Whether at-least-once dead-lettering is in force, which also requires `reject-publish` and an exchange.
+    package var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull && deadLetterExchange != nil }
 
     /// The value of a numeric setting; nil if it is missing or negative, which means no limit.
     private func limit(_ setting: String) -> Int? {

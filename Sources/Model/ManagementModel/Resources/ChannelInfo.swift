@@ -76,3 +76,26 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
         consumerDetails = container.lenient(.consumerDetails)
     }
 }
+
+/// No broker counts nacks, so they are inferred from the publishes that are neither confirmed nor waiting for a confirm.
+extension ChannelInfo {
+    /// Whether the counters clearly show that the channel has had a nack since it was opened.
+    package var hasHadRefusals: Bool {
+        guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
+            let waitingCount = messagesUnconfirmed
+        else { return false }
+        // In RabbitMQ 4.3.6 the publish counter can run ahead of the confirmed and waiting counts. So allow a
+        // difference of one second's worth of publishes, and at least 1.
+        return Double(publish.value) - Double(confirms.value) > Double(waitingCount) + max(1, publish.rate ?? 0)
+    }
+
+    /// An estimate of the publishes per second that get a nack; nil unless both the counters and the rates show some.
+    package var refusedRate: Double? {
+        guard hasHadRefusals, let publishRate = messageStats?.publish?.rate,
+            let confirmRate = messageStats?.confirm?.rate
+        else { return nil }
+        // More than a tenth of the publishes must be unaccounted for.
+        let unexplainedRate = publishRate - confirmRate - Double(messagesUnconfirmed ?? 0)
+        return unexplainedRate > publishRate / 10 ? publishRate - confirmRate : nil
+    }
+}

@@ -64,6 +64,10 @@ extension BrokerTrait {
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let delayedRetry = BrokerTrait(rabbitMQ: .since(4, 3))
 
+    /// Delayed messages count towards a length limit, and the queue drops ready ones in their place.
+    /// - Source: findings/delayed-messages-push-out-ready-ones.sh
+    package static let limitCountsDelayed = BrokerTrait(rabbitMQ: .since(4, 3))
+
     /// Every quorum queue delivers by priority.
     /// - Source: RabbitMQ, "Quorum Queues"
     package static let quorumPriorities = BrokerTrait(rabbitMQ: .since(4, 0))
@@ -75,6 +79,18 @@ extension BrokerTrait {
     /// A policy's `overflow` wins over the argument in every queue, not only in a quorum queue.
     /// - Source: LavinMQ 2.9.1's recorded answers
     package static let policyOverridesOverflow = BrokerTrait(lavinMQ: .all)
+
+    /// A policy's retention wins over a stream's argument, whether it is larger or smaller.
+    /// - Source: findings/policy-lifts-stream-retention.sh
+    package static let policyOverridesRetention = BrokerTrait(rabbitMQ: .all)
+
+    /// When at-least-once dead-lettering ends for any reason, the dead letters that wait are deleted.
+    /// - Source: findings/unrelated-policy-deletes-dead-letters.sh
+    package static let dropsWaitingDeadLetters = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
+
+    /// A commit succeeds although a full quorum queue has refused its messages.
+    /// - Source: findings/commit-succeeds-on-full-quorum-queue.sh
+    package static let commitHidesRefusals = BrokerTrait(rabbitMQ: .all, other: .all)
 
     /// A classic queue obeys `reject-publish-dlx`. LavinMQ accepts it, and drops its oldest messages.
     /// - Source: LavinMQ 2.9.1's recorded answers

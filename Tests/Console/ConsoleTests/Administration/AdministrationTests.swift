@@ -45,7 +45,7 @@ struct AdministrationTests {
         #expect(!state.screen.contains("s3cret"))
         let mutation = try #require(state.press(keys("\n")).sent)
         #expect((mutation.request as? UserChange)?.password == .new("s3cret"))
-        let record = try JSONEncoder().encode(ActionRecord(mutation, endpoint: "", time: Date()))
+        let record = try JSONEncoder().encode(ActionRecord(mutation.order, endpoint: "", time: Date()))
         #expect(!String(decoding: record, as: UTF8.self).contains("s3cret"))
     }
 
@@ -77,7 +77,7 @@ struct AdministrationTests {
         let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter])
         #expect(effects.sent == nil)
         for case .reread(let ticket, let mutation) in effects {
-            _ = state.update(.reread(ticket, await mutation.readConsequences(FixtureEndpoint())), at: state.now)
+            _ = state.update(.reread(ticket, await mutation.order.readConsequences(FixtureEndpoint())), at: state.now)
         }
         #expect(state.screen.contains("It loses the administrator tag"))
         #expect(state.press([.tab, .enter]).sent?.words.title == "guest")

@@ -261,7 +261,7 @@ func undoWithoutType() {
         var queue = Fixture.queue("mail", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
         queue.arguments = arguments
         let declare = Mutation.declareQueue(queue.id, QueueSettings(arguments: arguments))
-        #expect(Undo.declaring(queue, bindings: []).steps == [declare])
+        #expect(Undo.declaring(queue, bindings: []).steps == [declare.order])
     }
 }
 

@@ -1,4 +1,5 @@
 import Testing
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenPanelKit

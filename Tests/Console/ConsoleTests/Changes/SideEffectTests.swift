@@ -94,7 +94,7 @@ struct SideEffectTests {
 
         /// The sentences that the confirmation of a change has for its side effects.
         func says(_ mutation: Mutation) async throws -> [String] {
-            try await mutation.readConsequences(self).get().effects.sentences
+            try await mutation.order.readConsequences(self).get().effects.sentences
         }
     }
 
@@ -118,6 +118,54 @@ struct SideEffectTests {
     private func policy(named name: String = "cap", priority: Int = 0, _ definition: [String: JSONValue]) -> PolicyInfo
     {
         PolicyInfo(vhost: "/", name: name, pattern: "^jobs", priority: priority, definition: definition)
+    }
+
+    /// Measured on 3.13.7 and 4.3.6: findings/unrelated-policy-deletes-dead-letters.sh.
+    @Test("each way of ending at-least-once dead-lettering counts the waiting dead letters")
+    func waitingDeadLetters() async throws {
+        let settings: [String: JSONValue] = [
+            "dead-letter-exchange": "gone", "dead-letter-strategy": "at-least-once", "overflow": "reject-publish",
+        ]
+        let jobs = queue("jobs") {
+            $0.type = .quorum
+            $0.messages = 70
+        }
+        let broker = Broker(queueList: [jobs], policyList: [policy(settings)])
+        func adding(_ more: [String: JSONValue]) -> Change { .setPolicy(policy(settings.merging(more) { $1 })) }
+        let endings = [
+            adding(["dead-letter-strategy": "at-most-once"]), adding(["overflow": "drop-head"]),
+            .clearPolicy(id("cap"), isOperator: false),
+            .setPolicy(policy(named: "other", priority: 1, ["delivery-limit": 50])),
+        ]
+        for ending in endings { #expect(try await broker.predicts(ending).hasPrefix("Deletes 50 messages waiting")) }
+        #expect(try await broker.predicts(adding(["delivery-limit": 50])).isEmpty)
+    }
+
+    /// Measured on 4.3.6: findings/policy-lifts-stream-retention.sh.
+    @Test("clearing a stream's policy brings back its smaller argument")
+    func streamRetention() async throws {
+        let jobs = queue("jobs", ready: 200) {
+            $0.type = .stream
+            $0.arguments = ["x-max-length-bytes": 20_000]
+        }
+        let broker = Broker(queueList: [jobs], policyList: [policy(["max-length-bytes": 1_000_000])])
+        let prediction = try await broker.predicts(.clearPolicy(id("cap"), isOperator: false))
+        #expect(
+            prediction
+                == "Streams larger than 20,000 bytes discard their oldest segments at once: jobs (up to 200 messages).")
+        #expect(try await broker.predicts(.setPolicy(policy(["max-length-bytes": 2_000_000]))).isEmpty)
+    }
+
+    /// Measured on 4.3.6: findings/delayed-messages-push-out-ready-ones.sh.
+    @Test("delayed messages count towards a new length limit")
+    func delayedMessages() async throws {
+        let jobs = queue("jobs", ready: 8) {
+            $0.type = .quorum
+            $0.messagesDelayed = 2
+        }
+        #expect(
+            try await Broker(queueList: [jobs]).predicts(.setPolicy(policy(["max-length": 8]))).hasPrefix(
+                "A length limit drops 2 messages"))
     }
 
     @Test("closing a connection names its exclusive queues, and those of which the broker does not name the owner")
@@ -167,7 +215,7 @@ struct SideEffectTests {
         #expect(
             try await broker.says(deletion("jobs")).first
                 == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
-        #expect(try await deletion("jobs").readConsequences(broker).get().undo?.steps.count == 25)
+        #expect(try await deletion("jobs").order.readConsequences(broker).get().undo?.steps.count == 25)
     }
 
     @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")
@@ -425,7 +473,10 @@ struct SideEffectTests {
     @Test("a screen that is too low for all sentences says how many lines are missing")
     func lowScreen() throws {
         var state = try Fixture.console(columns: 60, rows: 10, monitor: Fixture.objects())
-        let effects = SideEffects(warnings: [.deadLettersLost: ["a"], .alternateLost: ["b"], .retention: ["c"]])
+        let effects = SideEffects(warnings: [
+            .deadLettersLost: ["a"], .alternateLost: ["b"],
+            .newLoss(LossCondition(kind: .retainsBytes, threshold: 5)): ["c"],
+        ])
         let asked = state.press([.control("d")])
         _ = state.answer(asked, with: effects)
         #expect(state.render().text.contains(" 3 more: pgdn "))

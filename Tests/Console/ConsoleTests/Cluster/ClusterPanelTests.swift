@@ -1,4 +1,5 @@
 import Testing
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDrillModel
 import WarrenManagementModel
@@ -209,7 +210,7 @@ func spreadMirrored() async throws {
             Issue.record("nothing was read")
             return
         }
-        let read = await mutation.readConsequences(FixtureEndpoint(version: version, policyList: policies))
+        let read = await mutation.order.readConsequences(FixtureEndpoint(version: version, policyList: policies))
         _ = state.update(.reread(ticket, read), at: state.now)
         #expect(state.lines.contains { $0.contains("rabbitmq-queues rebalance quorum") } == isRefused)
         #expect(state.press([.tab, .enter]).contains(.perform(.rebalance)) != isRefused)

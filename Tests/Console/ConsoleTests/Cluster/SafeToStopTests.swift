@@ -1,4 +1,5 @@
 import Testing
+import WarrenChanges
 import WarrenManagementModel
 import WarrenPanelKit
 
@@ -96,7 +97,7 @@ func flagsDuringUpgrade() async throws {
             endpoint.nodeList[place].running = release != nil
         }
         do throws(EndpointError) {
-            _ = try await Mutation.enableFlag("harmless").readConsequences(endpoint).get()
+            _ = try await Mutation.enableFlag("harmless").order.readConsequences(endpoint).get()
             return nil
         } catch {
             return error.message

@@ -1,5 +1,6 @@
 import Testing
 import WarrenBasics
+import WarrenChanges
 import WarrenClusterPanels
 import WarrenConsoleKit
 import WarrenManagementModel

@@ -1,4 +1,5 @@
 import Testing
+import WarrenChanges
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal

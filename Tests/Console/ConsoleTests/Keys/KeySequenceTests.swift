@@ -247,7 +247,7 @@ func purging() throws {
         return
     }
     _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 990)))), at: state.now)
-    #expect(state.lines.contains { $0.contains("990 ready will be deleted (0.0s old, statistics update every") })
+    #expect(state.lines.contains { $0.contains("990 ready will be deleted (statistics up to") })
     #expect(state.lines.contains { $0.contains("10 unacked stay with their consumers and may be requeued.") })
     #expect(state.press([.tab, .enter]).first == .perform(.purgeQueue(id)))
     let after = state.update(.performed(.purgeQueue(id), .success(.accepted)), at: state.now)

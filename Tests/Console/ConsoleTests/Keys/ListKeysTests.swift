@@ -1,4 +1,5 @@
 import Testing
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDrillModel
 import WarrenManagementModel

@@ -30,7 +30,7 @@ extension ConsoleState {
         var next: [Effect] = []
         for case .reread(let ticket, let mutation) in effects {
             let endpoint = FixtureEndpoint(version: version, readable: [queue], queueList: [queue])
-            next += update(.reread(ticket, await mutation.readConsequences(endpoint)), at: now)
+            next += update(.reread(ticket, await mutation.order.readConsequences(endpoint)), at: now)
         }
         return next
     }
@@ -179,7 +179,8 @@ struct BrowserTests {
         let ticket = try #require(state.feed).ticket
         for case .reread(let reading, let mutation) in state.update(.read(.holds(ticket, hold)), at: state.now) {
             _ = state.update(
-                .reread(reading, await mutation.readConsequences(FixtureEndpoint(queueList: queues))), at: state.now)
+                .reread(reading, await mutation.order.readConsequences(FixtureEndpoint(queueList: queues))),
+                at: state.now)
         }
         for text in ["6 to orders.eu", "4 to mail", "2 stay: their headers", "up to 30 more"] {
             #expect(state.shows(text), "\(text)")

@@ -158,8 +158,8 @@ struct MovingMessagesTests {
         defer { try? FileManager.default.removeItem(at: folder) }
         let log = ActionLog(file: folder.appending(path: "actions.jsonl"))
         let move = Mutation.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
-        let interrupted = ActionRecord(move, endpoint: "here", time: Date(timeIntervalSince1970: 0))
-        var finished = ActionRecord(move, endpoint: "there", time: Date(timeIntervalSince1970: 1))
+        let interrupted = ActionRecord(move.order, endpoint: "here", time: Date(timeIntervalSince1970: 0))
+        var finished = ActionRecord(move.order, endpoint: "there", time: Date(timeIntervalSince1970: 1))
         try log.append(interrupted)
         try log.append(finished)
         finished.outcome = .accepted
@@ -174,7 +174,7 @@ struct MovingMessagesTests {
         let log = ActionLog(file: folder.appending(path: "actions.jsonl"))
         #expect(try log.claimInterruptedMoves().isEmpty)
         let move = Mutation.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
-        var record = ActionRecord(move, endpoint: "here", time: Date(timeIntervalSince1970: 0))
+        var record = ActionRecord(move.order, endpoint: "here", time: Date(timeIntervalSince1970: 0))
         // This process is alive, so its move may still run.
         record.process = getppid()
         try log.append(record)

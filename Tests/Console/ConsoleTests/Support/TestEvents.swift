@@ -14,7 +14,7 @@ import WarrenPanelKit
 /// What the workers of panels post, as the console receives it.
 extension ConsoleEvent {
     static func read(_ news: ReadNews) -> Self { .news([.news(news)]) }
-    static func moving(_ tally: MoveTally) -> Self { .news([.moving(tally)]) }
+    static func moving(_ tally: MoveTally) -> Self { .news([QueuesPanel.change { $0.move?.tally = tally }]) }
     static func storeDrillReport(_ report: DrillReport) -> Self { .news([.storeDrillReport(report)]) }
     static func storeSummary(of name: String, _ result: Result<BrokerSummary, EndpointError>) -> Self {
         .news([.storeSummary(of: name, result)])
@@ -29,7 +29,7 @@ extension Effect {
 extension ActionRecord {
     /// The record of a change that has ended.
     init(_ mutation: Mutation, endpoint: String, time: Date, result: Result<MutationResult, EndpointError>) {
-        self.init(mutation, endpoint: endpoint, time: time)
+        self.init(mutation.order, endpoint: endpoint, time: time)
         end(with: result, at: time)
     }
 }

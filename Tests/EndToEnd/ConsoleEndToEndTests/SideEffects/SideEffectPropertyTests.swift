@@ -118,12 +118,12 @@ private struct TopologyRun {
             try await compare()
         }
         let deletion = Mutation.deleteVhost(topology.vhost)
-        let words = try await deletion.readConsequences(endpoint).get().describe("")
+        let words = try await deletion.order.readConsequences(endpoint).get().describe("")
         try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
             words[1].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
-        _ = try await deletion.run(context).get()
-        try require(await deletion.isDone(at: endpoint) == true, "the vhost is still there")
+        _ = try await deletion.order.run(context).get()
+        try require(await deletion.order.isDone(at: endpoint) == true, "the vhost is still there")
         for connection in connections { await connection.abort() }
     }
 
@@ -171,10 +171,10 @@ private struct TopologyRun {
         let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
             let radius = try await reread { () throws(EndpointError) in
-                try await mutation.readConsequences(endpoint).get()
+                try await mutation.order.readConsequences(endpoint).get()
             }
             history += radius.effects.sentences
-            let result = try await mutation.run(context).get()
+            let result = try await mutation.order.run(context).get()
             expected.apply(radius.effects)
             made["\(mutation.words.verb) \(mutation.words.noun)", default: 0] += 1
             if radius.effects != .empty { made["with side effects", default: 0] += 1 }
@@ -327,7 +327,7 @@ private struct TopologyRun {
         if deletes, tally.problem == nil { return expected.remove(queue: queue) }
         expected = before
         expected.add(-tally.moved, to: queue)
-        guard tally.moved > 0, !deletes, let restore = radius.undo?.steps.last else { return }
+        guard tally.moved > 0, !deletes, let restore = radius.undo?.mutations.last else { return }
         try await compare()
         if case .moved(let back, _)? = try await change(restore, mayFail: true)?.result {
             expected.add(back.moved, to: queue)
@@ -343,7 +343,7 @@ private struct TopologyRun {
         let names = [queue] + radius.effects.bindings.flatMap { [$0.source, $0.destination] }
         guard Set(names).isDisjoint(with: [".", ".."]) else { return }
         try await compare()
-        for step in undo.steps { try await change(step) }
+        for step in undo.mutations { try await change(step) }
         expected.exchanges = before.exchanges
         expected.bindings = before.bindings
         expected.queues[queue] = VhostContents.Queue()
@@ -356,7 +356,7 @@ private struct TopologyRun {
         history.append("delete \(marked)")
         expected.apply(try await SideEffects.read(marked.map(Change.deleteQueue), at: endpoint))
         for queue in marked {
-            _ = try await Mutation.deleteQueue(queue, ifEmpty: false, ifUnused: false).run(context).get()
+            _ = try await Mutation.deleteQueue(queue, ifEmpty: false, ifUnused: false).order.run(context).get()
             expected.remove(queue: queue.name)
         }
     }
@@ -378,7 +378,7 @@ private struct TopologyRun {
         policy.isOperator = step == .setOperatorPolicy
         try await change(.setPolicy(policy))
         expected.policies.insert(policy)
-        try require(await Mutation.setPolicy(policy).isDone(at: endpoint) == true, "the policy does not show")
+        try require(await Mutation.setPolicy(policy).order.isDone(at: endpoint) == true, "the policy does not show")
     }
 
     /// The change itself ends the client's consumers, and returns their messages.

@@ -91,7 +91,7 @@ extension Mutation {
             words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
             target: ObjectID(vhost: vhost ?? "", name: name), changes: [],
             perform: { context throws(EndpointError) in
-                let source = try await read(context)
+                let source = try await read(context.console)
                 let request = DefinitionsComparison.Request(
                     source: stripsMirroring ? source.withoutMirroring : source, vhost: vhost,
                     takesPasswords: takesPasswords)
@@ -108,36 +108,10 @@ extension Mutation {
             })
     }
 
-    /// Imports the differences in `comparison`, but fails if the broker has changed since they were found. After the
-    /// import it compares again, to show what still differs. `isFiltered` adds a warning that rows hidden by the
-    /// list's filter are imported too.
     static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> Mutation {
-        let request = comparison.request
-        let differencesToSend = comparison.differences.filter(\.isSent)
-
-        return Mutation(
-            words: Words(
-                verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
-            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: comparison.changes,
-            logged: comparison.sentCountsByKind,
-            readBlastRadius: { _, _ in
-                let sentences = comparison.sentences(isFiltered: isFiltered)
-                return BlastRadius { _ in sentences }
-            },
-            perform: { context throws(EndpointError) in
-                let currentComparison = try await request.compare(with: context.endpoint)
-                guard currentComparison.differences.filter(\.isSent) == differencesToSend else {
-                    throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
-                }
-                try await currentComparison.send(to: context.endpoint)
-                // If the import has changed the console's own login, do not compare again. The broker may reject that
-                // request, which would make a successful import look like a failure.
-                guard currentComparison.loginWarning == nil else { return .accepted }
-                return .compared(try await request.afterImport.compare(with: context.endpoint))
-            },
-            didEnd: { state, result in
-                effectsAfterImport(result, sentCount: differencesToSend.count, state)
-            })
+        var mutation = Mutation(.importDefinitions(comparison, isFiltered: isFiltered))
+        mutation.didEnd = { state, result in effectsAfterImport(result, sentCount: comparison.sentCount, state) }
+        return mutation
     }
 
     /// Reports the result of an import, and replaces or clears the comparison that the import has made obsolete.
@@ -153,37 +127,12 @@ extension Mutation {
             return DefinitionsPanel.show(newComparison, at: state.now) + [
                 .status(StatusMessage(outcome: isNothingLeftToImport ? .accepted : .failed, text: text))
             ]
-        case .failure(.notBegun): return []
+        case .failure(let error) where error.isBeforeSending: return []
         case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
         case .success:
-            // The import changed the console's own login, so there is no new comparison to show.
+            // There is no new comparison to show, for example because the import changed the console's own login.
             return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
         }
-    }
-}
-
-extension DefinitionsComparison {
-
-    /// What an import does, for its confirmation. `isFiltered` says whether a filter hides some of the differences.
-    fileprivate func sentences(isFiltered: Bool) -> [String] {
-        // A sentence such as "Added: queue 3, exchange 1."; nil if no difference has this verdict.
-        func countsByKind(_ verdict: Difference.Verdict, _ verb: String) -> String? {
-            let byKind = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
-            let counts = byKind.sorted { $0.key.rawValue < $1.key.rawValue }
-                .map { "\($0.key.noun) \($0.value.count.grouped)" }
-            return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
-        }
-        let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
-        let newVhostNote = addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil
-        let blockedNote = blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."
-        return [
-            loginWarning,
-            isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
-            countsByKind(.added, "Added"),
-            countsByKind(.changed, "Replaced"),
-            "No definition is deleted." + blockedNote,
-            newVhostNote,
-        ].compactMap { $0 } + notes
     }
 }
 

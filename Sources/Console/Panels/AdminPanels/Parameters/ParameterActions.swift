@@ -55,7 +55,7 @@ extension Mutation {
     /// began with.
     ///
     /// - Throws: `EndpointError.notBegun` if the broker's value no longer matches `shown`, or the error of a request.
-    private static func save(_ editedParameter: ListedParameter, shown: JSONValue?, at context: BrokerServices)
+    private static func save(_ editedParameter: ListedParameter, shown: JSONValue?, at context: any BrokerClients)
         async throws(EndpointError)
     {
         let endpoint = try context.endpoint.configuring

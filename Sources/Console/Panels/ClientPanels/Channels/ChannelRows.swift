@@ -105,24 +105,6 @@ extension MessageStats {
 
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
-
-    /// An estimate of the publishes per second that get a nack; nil if there is no clear sign of nacks.
-    ///
-    /// No broker counts nacks, so they are inferred from publishes that are neither confirmed nor waiting for a
-    /// confirm. Both the counters and the rates must show such publishes.
-    package var refusedRate: Double? {
-        guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
-            let (publishRate, confirmRate) = both(publish.rate, confirms.rate),
-            let waitingCount = messagesUnconfirmed.map(Double.init)
-        else { return nil }
-        let neverConfirmed = Double(publish.value) - Double(confirms.value)
-        // In RabbitMQ 4.3.6 the publish counter can run ahead of the confirmed and waiting counts. So allow a
-        // difference of one second's worth of publishes, and at least 1.
-        let countersShowNacks = neverConfirmed > waitingCount + max(1, publishRate)
-        // More than a tenth of the publishes must be unaccounted for.
-        let ratesShowNacks = publishRate - confirmRate - waitingCount > publishRate / 10
-        return countersShowNacks && ratesShowNacks ? publishRate - confirmRate : nil
-    }
 }
 
 extension ObjectDetail {

@@ -1,9 +1,11 @@
 import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
 package import WarrenPanelKit
 import WarrenTerminal
+import WarrenTopology
 
 extension Client {
     /// The client of a consumer's channel; nil if the details name no connection. They include no vhost, so that is
@@ -27,7 +29,7 @@ extension Action {
             let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
             guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
             let closeAll = BulkDialog.Variant(mutations: changes) { _ in
-                ["Deliveries that await a manual ack are requeued. Most clients reconnect."]
+                [BlastRadius.closingCaveat]
             }
             var question = BulkDialog(
                 "Close \(changes.count.counting("connection"))?", button: "Close", closeAll, at: state.now)
@@ -61,13 +63,46 @@ extension Mutation {
                 return .closing(connection)
             },
             perform: { context throws(EndpointError) in
+                // If the consumers cannot be read, the result makes no promise to watch them.
+                let watch = try? await AckWatch(beforeClosing: name, at: context.endpoint)
                 try await context.endpoint.closeConnection(name: name, reason: reason)
-                return .accepted
-            }, evidence: .targetIsGone)
+                return watch.map(MutationResult.closed) ?? .accepted
+            }, evidence: .targetIsGone,
+            didEnd: { _, result in
+                guard case .success(.closed(let watch)) = result else { return [] }
+                return [.request(ReportAcks(watch: watch, client: client ?? name))]
+            })
+    }
+}
+
+/// Says in the status line whether a consumer's acks have resumed since its connection was closed.
+private struct ReportAcks: PanelRequest {
+    let watch: AckWatch
+    let client: String
+
+    func send(_ context: BrokerServices) {
+        Task {
+            let (outcome, text) = await result(at: context.endpoint)
+            context.post([.status(StatusMessage(outcome: outcome, text: "close \(client): \(text)"))])
+        }
+    }
+
+    private func result(at endpoint: any Inspecting) async -> (StatusMessage.Outcome, String) {
+        do {
+            guard let (queue, status) = try await watch.wait(at: endpoint) else {
+                return (.note, "its queues were deleted with it")
+            }
+            return (status >= .idle ? .accepted : .failed, status.words(for: queue.name))
+        } catch {
+            return (.warning, "it is unknown whether its acks have resumed: \(error.message)")
+        }
     }
 }
 
 extension BlastRadius {
+    fileprivate static let closingCaveat =
+        "Deliveries that await a manual ack are requeued. Many workers then exit or stop consuming, so restart the worker instead if you can."
+
     static func closing(_ connection: ConnectionInfo) -> BlastRadius {
         let channels = connection.channels.map { $0.counting("channel") }
         // Several connections may have the same client name, so add the address unless the title already contains it.
@@ -77,8 +112,8 @@ extension BlastRadius {
         return BlastRadius { age in
             [
                 "\(client) loses \(channels ?? "its channels") (\(age)).",
-                "Deliveries that await a manual ack are requeued. Most clients reconnect.",
-            ]
+                closingCaveat, ClientLibrary(connection)?.closingRisk,
+            ].compactMap { $0 }
         }
     }
 }

@@ -52,10 +52,10 @@ extension Mutation {
             target: queue, changes: [.testTraffic],
             readBlastRadius: { _, _ in .startingProbe },
             perform: { context throws(EndpointError) in
-                guard let probe = context.probe else {
+                guard let probe = try context.console.probe else {
                     throw .notBegun("the probe", reason: "no AMQP address is known")
                 }
-                await context.monitor.probe(probe, named: queue)
+                try await context.console.monitor.probe(probe, named: queue)
                 return .accepted
             },
             usesAMQP: true)
@@ -65,12 +65,12 @@ extension Mutation {
     package static func stopProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
-            target: queue, changes: [.testTraffic],
+            target: queue, changes: [.endTestTraffic],
             readBlastRadius: { _, _ in
                 BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
             },
-            perform: { context in
-                await context.monitor.probe(nil, named: nil)
+            perform: { context throws(EndpointError) in
+                try await context.console.monitor.probe(nil, named: nil)
                 return .accepted
             })
     }

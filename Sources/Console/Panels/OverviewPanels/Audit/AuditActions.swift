@@ -42,8 +42,18 @@ extension PanelContext {
 
 extension Mutation {
     /// The mutation that prevents the loss which a finding describes.
-    static func fix(_ finding: Finding) -> Mutation {
-        var mutation = fix(finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: finding.changes)
+    static func fix(_ finding: Finding, byAlternative: Bool = false) -> Mutation {
+        let chosen = byAlternative ? finding.alternative : nil
+        var mutation = fix(
+            finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: chosen?.changes ?? finding.changes
+        )
+        if let label = finding.alternative?.label {
+            mutation.options = [
+                Option(label: label, isOn: byAlternative, isCondition: false) {
+                    fix(finding, byAlternative: !byAlternative)
+                }
+            ]
+        }
         // The finding no longer exists after the fix, so its detail is to be closed.
         mutation.removes = AuditResults.Item(content: .finding(finding)).ref
         return mutation

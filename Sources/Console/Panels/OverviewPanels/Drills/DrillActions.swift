@@ -61,16 +61,17 @@ extension Mutation {
                 return [markRunning, .status(nil)]
             },
             perform: { context throws(EndpointError) in
-                guard let runner = isHere ? context.drills.here : context.drills.apart else {
+                let console = try context.console
+                guard let runner = isHere ? console.drills.here : console.drills.apart else {
                     throw .notBegun("the drill", reason: "this console has no AMQP client")
                 }
                 for drill in drills where !Task.isCancelled {
                     // An empty report replaces that of the previous run.
-                    context.post([.storeDrillReport(DrillReport(drill))])
+                    console.post([.storeDrillReport(DrillReport(drill))])
                     let finalReport = await runner.run(drill) { partialReport in
-                        context.post([.storeDrillReport(partialReport)])
+                        console.post([.storeDrillReport(partialReport)])
                     }
-                    context.post([.storeDrillReport(finalReport)])
+                    console.post([.storeDrillReport(finalReport)])
                 }
                 return .accepted
             },

@@ -73,7 +73,7 @@ extension Mutation {
             }
         // The policy already exists, so there is no new row to select afterwards.
         mutation.creates = nil
-        mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
+        mutation.order.perform = { [perform = mutation.order.perform] context throws(EndpointError) in
             var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
                 $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
             }

@@ -275,7 +275,7 @@ extension Mutation {
                     throw .notBegun("the move", reason: obstacle)
                 }
                 // Messages that are to be sent back must be held, which the management API cannot do.
-                return try await context.worker(MessageFeedWorker.self)
+                return try await context.console.worker(MessageFeedWorker.self)
                     .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
             },
             usesAMQP: true,
@@ -332,7 +332,7 @@ extension Mutation {
     /// Deletes messages that the browser holds.
     package static func drop(_ choice: MessageChoice) -> Mutation {
         var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
-        drop.readBlastRadius = { _, _ in
+        drop.order.readBlastRadius = { _, _ in
             BlastRadius(lostMessages: choice.messages.count) { _ in
                 [choice.words, "They are deleted permanently, not dead-lettered. The other messages stay."]
             }

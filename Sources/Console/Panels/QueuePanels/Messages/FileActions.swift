@@ -149,18 +149,16 @@ extension Mutation {
         let order = wholeQueueOrder.listing(heldMessages, waiting: feed.hold?.waiting ?? 0)
         let bytesEach = estimatedFileBytes(forEachOf: heldMessages)
 
-        /// Returns the bytes that the file needs and those that are free. Throws if the queue has other consumers, or
-        /// if the file would not fit.
-        @Sendable func checkConsumersAndSpace(_ endpoint: any Inspecting) async throws(EndpointError) -> (
-            needed: Int, free: Int
-        ) {
+        /// Returns the bytes that the file needs. Throws if the queue has other consumers, or if the file would not fit.
+        @Sendable func checkConsumersAndSpace(_ endpoint: any Inspecting) async throws(EndpointError) -> Int {
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             try requireNoOtherConsumers(of: queueInfo, queue)
             // Base64 turns 3 bytes into 4. The multiplication wraps, so that an absurd reported size cannot trap.
             let estimateFromQueueSize = (queueInfo.messageBytes ?? 0) / 3 &* 4
             let estimateFromHeldMessages = order.count * bytesEach
             let neededBytes = max(estimateFromHeldMessages, estimateFromQueueSize)
-            return (neededBytes, try requireFreeSpace(neededBytes, for: copy))
+            try copy.checkRoom(forBytes: neededBytes)
+            return neededBytes
         }
 
         let move = Mutation.move(order, heldBy: feed.ticket)
@@ -168,9 +166,8 @@ extension Mutation {
             words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
             target: queue, changes: move.changes, logged: move.logged, request: order,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let space = try await checkConsumersAndSpace(endpoint)
-                let neededText = Figures.bytes(space.needed)
-                let freeText = Figures.bytes(space.free)
+                let neededText = Figures.bytes(try await checkConsumersAndSpace(endpoint))
+                let freeText = Figures.bytes(DiskSpace(at: copy.path)?.freeBytes)
                 return BlastRadius(needsTypedName: true) { _ in
                     [
                         "Remove all \(Figures.messages(order.count)) from the queue? They will exist only in a file until you restore them.",
@@ -181,11 +178,12 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 // Check again, because consumers or free disk space may have changed since the confirmation.
                 _ = try await checkConsumersAndSpace(context.endpoint)
+                FileManager.default.createPrivateDirectory(copy.directory)
                 // Mark the file as the only copy of its messages before any of them leaves the queue.
                 do throws(MessageFileError) { _ = try TakenFile(creating: copy.path) } catch {
                     throw .notBegun("the removal", reason: error.description)
                 }
-                return try await move.perform(context)
+                return try await move.order.perform(context)
             }, usesAMQP: true, job: .move,
             didEnd: { state, result in
                 let effects = move.didEnd(state, result) + state.recountTaken
@@ -218,32 +216,20 @@ extension Mutation {
         }
     }
 
-    /// Creates the copy's directory, and returns the free bytes on its disk.
-    /// - Throws: If the free space is unknown, or is not more than `neededBytes`.
-    private static func requireFreeSpace(_ neededBytes: Int, for copy: QueueCopy) throws(EndpointError) -> Int {
-        FileManager.default.createPrivateDirectory(copy.directory)
-        let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
-        guard let freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue, freeBytes > neededBytes else {
-            throw .notBegun(
-                "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(neededBytes)) of free space")
-        }
-        return freeBytes
-    }
-
     /// Returns this move, extended to warn about earlier restores of the same file and to record which messages it has
     /// restored. Returns the move unchanged if the chosen messages are not from a file. `notes` is the directory in
     /// which restores record their progress.
     func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
-        guard let path = choice.file, let order = request as? MoveOrder else { return self }
+        guard let path = choice.file, let order = self.order.request as? MoveOrder else { return self }
         let trackedFile = notes.map { RestoreFile(path: path, notes: $0) }
         var restore = self
-        restore.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            var radius = try await readBlastRadius(endpoint, effects)
+        restore.order.readBlastRadius = { endpoint, effects throws(EndpointError) in
+            var radius = try await self.order.readBlastRadius(endpoint, effects)
             radius.warnings += trackedFile.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
             return radius
         }
-        restore.perform = { context throws(EndpointError) in
-            let result = try await perform(context)
+        restore.order.perform = { context throws(EndpointError) in
+            let result = try await self.order.perform(context)
             guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
             do throws(MessageFileError) {
                 // `takenFile` is nil unless this file is the only copy of its messages. If it is, record which of

@@ -178,7 +178,7 @@ extension Mutation {
             },
             willStart: { $0.showReading(.tail(order), ticket) },
             perform: { context throws(EndpointError) in
-                let worker = context.worker(MessageFeedWorker.self)
+                let worker = try context.console.worker(MessageFeedWorker.self)
                 guard try await worker.begin(.tail(order), ticket, at: context.endpoint) else {
                     throw .notBegun("the tail", reason: "it was stopped")
                 }

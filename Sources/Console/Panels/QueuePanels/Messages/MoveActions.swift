@@ -2,7 +2,7 @@ import Foundation
 import WarrenBasics
 import WarrenChanges
 import WarrenDiagnosis
-package import WarrenManagementModel
+import WarrenManagementModel
 package import WarrenMessagesModel
 import WarrenMonitor
 package import WarrenPanelKit
@@ -36,38 +36,28 @@ extension Mutation {
     /// messages unacked, `holder` is the ticket of its ``MessageFeed``. `summary` is the first sentence of the
     /// confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
-        let (verb, inProgress) = order.verbs
-        let takesFromQueue = order.source == .queue
-        let isCopy = order.keeps
-        // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
-        let onlyReads = isCopy && !takesFromQueue && !order.publishes
-        return Mutation(
-            words: Words(
-                verb: verb, inProgress: inProgress.capitalizedFirst,
-                queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
-                button: order.target == .nowhere ? "Drop" : "Start"),
-            target: order.from, changes: [.move(order)], logged: order.logged, request: order,
-            readBlastRadius: { _, sideEffects in
-                BlastRadius { _ in [summary ?? order.summary] + sideEffects.planDetails }
-            },
-            refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
-            willStart: { state in
-                let move = MoveUnderWay(order: order, startedAt: state.now)
-                // Clear the status line, because the progress is shown on a line of its own.
-                return [QueuesPanel.change { $0.move = move }, .status(nil)]
-            },
-            perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)
-            },
-            onlyReads: onlyReads,
-            usesAMQP: takesFromQueue || order.publishes,
-            job: .move,
-            didEnd: { state, result in
-                var effects = effectsAfterMove(order, state)
-                if case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder {
-                    effects += removeFromBrowser(tally, of: order, state)
-                }
-                return effects
-            })
+        var move = Mutation(.move(order, summary: summary))
+        if let holder {
+            move.order.perform = { context throws(EndpointError) in
+                let holdingMover = try context.console.worker(MessageFeedWorker.self).mover(of: holder)
+                return .moved(try await context.move(order, by: holdingMover), by: order)
+            }
+        }
+        move.job = .move
+        move.refusal = { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } }
+        move.willStart = { state in
+            let underWay = MoveUnderWay(order: order, startedAt: state.now)
+            // Clear the status line, because the progress is shown on a line of its own.
+            return [QueuesPanel.change { $0.move = underWay }, .status(nil)]
+        }
+        move.didEnd = { state, result in
+            var effects = effectsAfterMove(order, state)
+            if case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder {
+                effects += removeFromBrowser(tally, of: order, state)
+            }
+            return effects
+        }
+        return move
     }
 
     /// Removes a finished move's progress line, and adds "stopped" to the status if the user stopped it. After a
@@ -89,17 +79,5 @@ extension Mutation {
             if tally.moved == order.count { feed.log.clearMarks() }
         }
         return removeMovedMessages(state)
-    }
-}
-
-extension BrokerServices {
-    /// Carries out an order, and posts its progress. If `holder` is the ticket of a ``MessageFeed`` that holds the
-    /// messages unacked, that feed's mover is used.
-    ///
-    /// - Throws: If no AMQP address is known, or the mover's error.
-    package func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) async throws(EndpointError) -> MoveTally {
-        let holdingMover = holder.flatMap { worker(MessageFeedWorker.self).mover(of: $0) }
-        guard let mover = holdingMover ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
-        return try await mover.move(order, at: endpoint) { post([.moving($0)]) }
     }
 }

@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 package import WarrenMessagesModel
-import WarrenPanelKit
+package import WarrenPanelKit
 
 /// A move of messages that runs in the background.
 package struct MoveUnderWay: Hashable, Sendable {
@@ -28,7 +28,12 @@ package struct MoveUnderWay: Hashable, Sendable {
 
 extension PanelEffect {
     /// Records the progress of the running move in the Queues panel.
-    static func moving(_ tally: MoveTally) -> PanelEffect { QueuesPanel.change { $0.move?.tally = tally } }
+    package static func moving(_ order: MoveOrder, _ tally: MoveTally) -> PanelEffect {
+        QueuesPanel.change {
+            $0.move?.order = order
+            $0.move?.tally = tally
+        }
+    }
 }
 
 extension Mutation.Job { static let move = Self(name: "move") }

@@ -1,4 +1,4 @@
-import WarrenChanges
+package import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

@@ -67,36 +67,8 @@ extension Mutation {
     /// Converts a classic queue to a quorum queue. `order` comes from ``Conversion/order(for:safetyCopies:)``. The
     /// console treats the conversion as a move of messages, and shows its progress in the same way.
     package static func convert(_ order: MoveOrder) -> Mutation {
-        let move = Mutation.move(order)
-        var conversion = Mutation(
-            words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
-            target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
-            readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
-            refusal: move.refusal, willStart: move.willStart,
-            perform: conversionWork(order), usesAMQP: true, job: .move, didEnd: move.didEnd)
-        // If the user accepts the risk, the conversion may also give messages another exchange or routing key.
-        var riskyOrder = order
-        riskyOrder.allowsReaddressing = true
-        conversion.performAtOwnRisk = conversionWork(riskyOrder)
+        var conversion = Mutation.move(order)
+        conversion.order = .convert(order)
         return conversion
-    }
-
-    /// The work that runs a conversion. The messages move to a temporary queue and back, so each progress report says
-    /// which move is running (`order`) as well as how far it has got (`tally`).
-    private static func conversionWork(_ order: MoveOrder) -> Work {
-        { context throws(EndpointError) in
-            guard let mover = context.mover as? any QueueLocking else {
-                throw .notBegun("the conversion", reason: "no AMQP address is known")
-            }
-            let result = try await Conversion.run(order, at: context.endpoint, by: mover) { order, tally in
-                context.post([
-                    QueuesPanel.change {
-                        $0.move?.order = order
-                        $0.move?.tally = tally
-                    }
-                ])
-            }
-            return .converted(result)
-        }
     }
 }

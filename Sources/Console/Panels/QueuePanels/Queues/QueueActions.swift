@@ -1,6 +1,6 @@
 import WarrenBasics
 import WarrenChanges
-package import WarrenManagementModel
+import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
 package import WarrenPanelKit
@@ -22,10 +22,7 @@ extension Action {
             ]
         })
 
-    fileprivate static let purgeChecks: [QueueCheck] = [
-        .addressable, .notExclusive, .reachable,
-        .noStream("streams cannot be purged; they drop messages by age and size"),
-    ]
+    private static let purgeChecks: [QueueCheck] = [.addressable, .purgeable]
 
     package static let purgeQueue = Action(
         name: "purge", defaultKeys: ["p"], label: "purge",
@@ -59,17 +56,12 @@ private enum QueueChange: String {
 
     /// Returns the purge or deletion that first moves the queue's messages into `copy`.
     func mutation(keeping copy: QueueCopy) -> Mutation {
-        self == .purge ? copy.purge(inPlaceOf: mutation(copy.queue)) : copy.delete(inPlaceOf: mutation(copy.queue))
+        mutation(copy.queue).keeping(copy)
     }
 
 }
 
 extension PanelContext {
-    /// Why a queue cannot be purged; nil if it can.
-    package func refusalToPurge(_ queue: QueueInfo) -> String? {
-        Action.purgeChecks.lazy.compactMap { $0.refusal(queue, self) }.first
-    }
-
     /// Asks the user to confirm purging or deleting the marked queues, or the selected queue if none are marked.
     fileprivate func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [PanelEffect] {
         guard actsOnMarks else {

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenDiagnosis
 package import WarrenManagementModel
 import WarrenMonitor
@@ -25,9 +26,7 @@ struct QueueCheck: Sendable {
         }
     }
 
-    static let notExclusive = QueueCheck { queue, _ in
-        queue.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
-    }
+    static let notExclusive = QueueCheck { queue, _ in queue.exclusiveRefusal }
 
     /// The management API must be able to name the queue in a URL. The embedded broker needs no URLs.
     static let addressable = QueueCheck { queue, state in
@@ -36,23 +35,10 @@ struct QueueCheck: Sendable {
 
     static let notProtected = QueueCheck { queue, _ in queue.deletionRefusal }
 
-    /// Requires that a majority of the queue's members is up. It checks both the queue's state and the list of nodes,
-    /// because either may be out of date. A drained node counts as down, because it has stopped its members.
-    static let hasMajority = QueueCheck { queue, state in
-        let nodes = state.monitor.nodes.value ?? []
-        let downNodes = nodes.filter { $0.running == false || $0.beingDrained == true }.map(\.name)
-        let members = Set(queue.members ?? [])
-        let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
-        guard isMinority || queue.state == "minority" else { return nil }
-        return "the queue is unavailable: most of its members are down"
+    static let hasMajority = QueueCheck { queue, state in queue.majorityRefusal(among: state.monitor.nodes.value ?? [])
     }
-
-    static let reachable = QueueCheck { queue, state in
-        if let refusal = hasMajority.refusal(queue, state) { return refusal }
-        if queue.isDown { return "the queue is \(queue.state ?? "down")" }
-        let node = state.monitor.nodes.value?.first { $0.name == queue.node }
-        return node?.running == false ? "its node \(queue.node ?? "") is down" : nil
-    }
+    static let reachable = QueueCheck { queue, state in queue.outageRefusal(among: state.monitor.nodes.value ?? []) }
+    static let purgeable = QueueCheck { queue, state in queue.purgeRefusal(among: state.monitor.nodes.value ?? []) }
 
     /// A check that refuses streams. `reason` tells the user why the action does not work on a stream.
     static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }

@@ -2,7 +2,7 @@ import Foundation
 import WarrenBasics
 import WarrenConsoleKit
 import WarrenManagementModel
-package import WarrenPanelKit
+import WarrenPanelKit
 import WarrenTerminal
 import WarrenTopology
 
@@ -83,16 +83,6 @@ struct QueueMessages {
 }
 
 extension QueueInfo {
-    /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
-    /// It is computed from the total, ready and unacked counts, because every queue listing has those.
-    var heldBack: Int {
-        guard self.type == .quorum || self.type == nil, let total = self.messages, let ready = self.messagesReady,
-            let unacked = self.messagesUnacknowledged
-        else { return 0 }
-        let notReady = max(0, max(0, total) - max(0, ready))
-        return max(0, notReady - max(0, unacked))
-    }
-
     /// The counts of delayed messages and dead letters for the line above the charts. Counts of 0 are omitted.
     var heldBackFigures: [(String, String)] {
         let counts = [
@@ -134,14 +124,5 @@ extension QueueInfo {
             both(Int($0.key), $0.value)
         }
         return counts.sorted { $0.priority > $1.priority }
-    }
-}
-
-extension BlastRadius {
-    /// Warns that a purge or deletion also destroys delayed messages and dead letters; empty if `count` is 0. For a
-    /// purge it says "may", because RabbitMQ 4.3.6 purges dead letters but 3.10.8 does not.
-    package static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
-        let verb = isPurge ? "May also delete" : "Also deleted"
-        return count > 0 ? ["\(verb): \(Figures.messages(count)) delayed for a retry or kept as dead letters."] : []
     }
 }

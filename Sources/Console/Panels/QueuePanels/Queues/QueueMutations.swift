@@ -5,52 +5,16 @@ package import WarrenPanelKit
 
 extension Mutation {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
-        Mutation(
-            words: Words(verb: "declare", inProgress: "Declaring", queue: id.name),
-            target: id, changes: [.declareQueue(id, settings)],
-            logged: [
-                "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
-                "arguments": .object(settings.arguments),
-            ],
-            request: settings,
-            readBlastRadius: { _, effects in
-                BlastRadius { _ in ["Declares the queue \(id.name)."] + effects.planDetails }
-            },
-            perform: { context throws(EndpointError) in
-                try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
-                return .accepted
-            }, evidence: .queue(id, exists: true), creates: .queue(id))
-    }
-
-    /// Declares a deleted queue again, unless it already exists. It may have been recreated on purpose with other
-    /// arguments, because deleting a queue is the only way to change them.
-    fileprivate static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
-        var restore = declareQueue(id, settings)
-        restore.perform = { [declare = restore.perform] context throws(EndpointError) in
-            guard try await context.endpoint.existingQueue(id) == nil else { return .accepted }
-            return try await declare(context)
-        }
-        return restore
+        Mutation(.declareQueue(id, settings), creates: .queue(id))
     }
 
     /// Purges a queue. Unless `copy` is nil, the confirmation offers to save the messages to that file first.
     package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
-        purgeQueue(id).offeringCopy(copy) { $0.purge(inPlaceOf: $1) }
+        purgeQueue(id).offeringCopy(copy)
     }
 
     /// Removes a queue's ready messages.
-    package static func purgeQueue(_ id: QueueID) -> Mutation {
-        Mutation(
-            words: Words(verb: "purge", inProgress: "Purging", queue: id.name),
-            target: id, changes: [.purgeQueue(id)], kind: .purge,
-            readBlastRadius: { endpoint, _ throws(EndpointError) in
-                .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
-            },
-            perform: { context throws(EndpointError) in
-                let count = try await context.endpoint.purgeQueue(vhost: id.vhost, name: id.name)
-                return count.map(MutationResult.removed) ?? .accepted
-            }, evidence: .emptyQueue(id))
-    }
+    package static func purgeQueue(_ id: QueueID) -> Mutation { Mutation(.purgeQueue(id)) }
 
     /// Deletes a queue with its messages. `ifEmpty` and `ifUnused` restrict the deletion to an empty or unused queue.
     /// Each is an option in the confirmation, and toggling it builds the mutation anew. Without either restriction, the
@@ -81,31 +45,11 @@ extension Mutation {
                 return .accepted
             },
             evidence: .queue(id, exists: false), removes: .queue(id)
-        ).offeringCopy(ifEmpty || ifUnused ? nil : copy) { queueCopy, plainDeletion in
-            // Replace the plain deletion with one that first moves the messages into the copy.
-            queueCopy.delete(inPlaceOf: plainDeletion)
-        }
+        ).offeringCopy(ifEmpty || ifUnused ? nil : copy)
     }
 }
 
 extension BlastRadius {
-    /// What a purge destroys: the ready messages, and possibly delayed messages and dead letters.
-    static func purging(_ queue: QueueInfo) -> BlastRadius {
-        // The counts come from the broker, so let an overflow wrap rather than trap.
-        BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
-            let ready = queue.messagesReady.map { "\($0.grouped) ready will be deleted (\(age))." }
-            var sentences = [
-                ready ?? "All ready messages will be deleted; the broker has not reported their number yet."
-            ]
-            sentences += Self.sentences(heldBack: queue.heldBack, isPurge: true)
-            if queue.messagesUnacknowledged != 0 {
-                let unacked = queue.messagesUnacknowledged.map { "\($0.grouped) unacked" } ?? "Any unacked messages"
-                sentences.append("\(unacked) stay with their consumers and may be requeued.")
-            }
-            return sentences
-        }
-    }
-
     /// What deleting a queue destroys, with an undo that declares it again. `effects` holds the bindings and
     /// auto-delete exchanges that are deleted with it.
     package static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
@@ -155,7 +99,7 @@ extension Undo {
             sentences: [
                 "Restores the queue\(exchangesText) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
-            ], steps: [.restoreQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
+            ], steps: [.restoreQueue(queue.id, settings)] + (declarations + bindings.map(Mutation.bind)).map(\.order),
             refusal: queue.exclusive == true
                 ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
     }

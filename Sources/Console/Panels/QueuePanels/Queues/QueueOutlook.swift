@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenMonitor

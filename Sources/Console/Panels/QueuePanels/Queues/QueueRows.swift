@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel

@@ -21,7 +21,7 @@ extension Mutation {
     /// Moves leaders of quorum queues until no node leads many more than another.
     package static let rebalance = Mutation(
         words: Words(verb: "spread", inProgress: "Spreading", noun: "leaders", title: "the leaders of quorum queues"),
-        target: ObjectID(vhost: "", name: "the leaders of quorum queues"), changes: [.rearrangeReplicas],
+        target: ObjectID(vhost: "", name: "the leaders of quorum queues"), changes: [.moveLeaders],
         readBlastRadius: { endpoint, _ throws(EndpointError) in
             .rebalancing(try await ClusterSnapshot.readLeaders(endpoint))
         },

@@ -142,7 +142,7 @@ extension Mutation {
             words: Words(
                 verb: "move leader of", inProgress: "Moving the leader of",
                 queue: "\(id.name) to \(node)"),
-            target: id, changes: [.rearrangeReplicas],
+            target: id, changes: [.moveLeaders],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)

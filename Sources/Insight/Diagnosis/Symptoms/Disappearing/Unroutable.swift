@@ -35,6 +35,7 @@ struct Unroutable: ProblemRule {
     let hasBindings: Bool?
     /// Whether the drops may be intended, as when a publisher emits events that need not have a subscriber.
     let mayBeIntended: Bool
+    var libraries: [ClientLibrary] = []
 
     private typealias Exchange = Observations.Tracked<ExchangeInfo>
 
@@ -176,11 +177,12 @@ struct Unroutable: ProblemRule {
         // The default exchange is implicitly bound to every queue.
         let hasBindings = exchange.map { $0.name.isEmpty || bindings?.isEmpty == false }
         let droppedCount = loss.vhost.history.map(\.dropped).change(over: window)
-        let cause = Self(
+        var cause = Self(
             perSecond: perSecond, period: window, isReturned: droppedCount == 0,
             clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
             hasBindings: hasBindings,
             mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
+        cause.libraries = facts.libraries(of: cause.clients)
         let boundQueues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
         }
@@ -255,7 +257,7 @@ struct Unroutable: ProblemRule {
     var evidence: [String] {
         [
             isReturned
-                ? "The publisher sets the mandatory flag, so it gets them back."
+                ? "The publisher sets the mandatory flag, so it gets them back. Many libraries ignore that by default."
                 : "The broker confirms these messages, so the publisher does not notice."
         ]
     }
@@ -267,7 +269,7 @@ struct Unroutable: ProblemRule {
             isExchangeKnown ? .bind : nil, "Bind a queue for their routing key, or correct the key in the publisher.")
         let addAlternateExchange = Remedy(
             "Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
-        return [bind, addAlternateExchange]
+        return [bind, addAlternateExchange, .setting(\.unroutable, in: libraries)].compactMap { $0 }
             + (mayBeIntended ? [Remedy("If no consumer needs these messages, mute this problem.")] : [])
     }
 }

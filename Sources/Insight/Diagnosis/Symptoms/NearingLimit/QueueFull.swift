@@ -1,11 +1,12 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// A queue is at its length limit, so it drops, dead-letters or refuses messages.
 struct QueueFull: ProblemRule {
     static let kind = Problem.Kind.queueFull
     static let layer = Layer.symptom(.nearingLimit)
-    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
+    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed, .connectionChurn]
 
     /// A queue counts as having been full for as long as it has held at least this share of its current messages.
     private static let stillFullShare = 0.9
@@ -18,6 +19,7 @@ struct QueueFull: ProblemRule {
     let head: QueueHead
     /// The deliveries per second; nil if deliveries are not counted.
     let outPerSecond: Double?
+    var publishers = RefusedPublishers()
 
     /// Finds the queues at their limit that are overflowing or have stayed full. Buffers are meant to be full, so they
     /// are skipped.
@@ -28,13 +30,18 @@ struct QueueFull: ProblemRule {
             let fullFor = queue.ready.duration { Double($0) >= stillFullShare * Double(queue.latest.ready) }
             let hasStayedFull = queue.latest.ready > 0 && fullFor >= facts.periods.recent
             guard overflowRate != nil || hasStayedFull else { return nil }
-            let cause = Self(
+            var cause = Self(
                 limit: limit, perSecond: overflowRate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
                 head: queue.head,
                 outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
-            let deadLetterTargets: [BrokerObject] = cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost)
+            if cause.refuses, overflowRate != nil, queue.role != .deadLetters {
+                cause.publishers = RefusedPublishers(in: queue.id.vhost, facts)
+            }
+            var others = cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost)
+            // Connections that come and go are reported with their vhost, which links them to this problem.
+            if cause.publishers.reconnecting != nil { others.append(BrokerObject(.vhost, queue.id.vhost)) }
             return cause.detection(
-                cause.severity(of: queue), queue.object, with: deadLetterTargets, lasted: fullFor,
+                cause.severity(of: queue), queue.object, with: others, lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
     }
@@ -103,6 +110,7 @@ struct QueueFull: ProblemRule {
         return mayHaveUncountedPublishers || !queue.isCounted
     }
 
+    var clients: [Client] { publishers.clients }
     var size: Double { perSecond ?? 0 }
 
     var summary: String {
@@ -128,10 +136,10 @@ struct QueueFull: ProblemRule {
                     : "Nothing is being delivered."
             },
             refuses
-                ? "Only publishers that use confirms learn of a refusal. "
+                ? "Only publishers that use confirms and check for nacks learn of a refusal. "
                     + "Other queues keep their copies, so a retry creates duplicates there."
                 : "The \(head.adjective) messages \(fate.isLost ? "are lost" : "are not lost"): \(fate.clause).",
-        ].compactMap { $0 }
+        ].compactMap { $0 } + publishers.evidence
     }
 
     var remedies: [Remedy] {
@@ -141,7 +149,7 @@ struct QueueFull: ProblemRule {
                 outPerSecond == 0
                     ? "Get its consumers working, or raise the limit." : "Add consumers, or raise the limit."),
             Remedy(.move, "Move messages to another queue to make room."),
-            refuses ? nil : fate.remedy,
+            refuses ? .setting(\.nack, in: publishers.libraries) : fate.remedy,
             Remedy(.purge, "If its messages are not needed, purge the queue. That deletes all ready ones."),
         ].compactMap { $0 }
     }

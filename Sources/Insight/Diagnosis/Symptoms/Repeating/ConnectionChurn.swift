@@ -49,7 +49,14 @@ struct ConnectionChurn: ProblemRule {
             guard userDetections.isEmpty else { return userDetections }
             // Neither a user nor a vhost can be blamed, so report the broker as a whole.
             let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
-            return [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)]
+            // A full queue explains the connections if its publishers reconnect after each nack.
+            let fullQueues = facts.queues.filter { queue in
+                queue.rules.refusesWhenFull && facts.isOpen(.queueFull, queue.object)
+                    && RefusedPublishers(in: queue.id.vhost, facts).reconnecting != nil
+            }
+            return [
+                anonymous.detection(.warning, .broker, with: fullQueues.map(\.object), lasted: facts.periods.recent)
+            ]
         }
         let cause = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: vhost.rate)
         return userDetections + [
@@ -77,7 +84,9 @@ struct ConnectionChurn: ProblemRule {
         // The lists are read at different moments, so their difference proves something only over a long period.
         facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
             guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
-                facts.observedFor >= facts.periods.trend
+                facts.observedFor >= facts.periods.trend,
+                // A job that has finished leaves unlisted publishes too.
+                facts.observed.vhosts[vhost]?.history.map(\.published).rises(over: facts.periods.recent) == true
             else { return nil }
             let matchesConnectionRate = unlistedRate >= connectionRate / 2
             let dominatesVhost = unlistedRate > 2 * listedRate

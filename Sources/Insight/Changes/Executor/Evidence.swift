@@ -1,4 +1,3 @@
-import WarrenChanges
 import WarrenDiagnosis
 package import WarrenManagementModel
 
@@ -14,11 +13,11 @@ package enum Evidence: Sendable {
     case setting(Setting)
     case user(String)
     case vhost(String)
-    /// The object no longer exists: ``Mutation/readBlastRadius`` fails with "not found".
+    /// The object no longer exists: ``ChangeOrder/readBlastRadius`` fails with "not found".
     case targetIsGone
 }
 
-extension Mutation {
+extension ChangeOrder {
     /// Whether the broker's state shows that the change was made. Nil if the state is inconclusive or the broker does
     /// not answer, in which case the console asks again.
     package func isDone(at endpoint: any Inspecting) async -> Bool? {

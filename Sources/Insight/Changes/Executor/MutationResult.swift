@@ -5,6 +5,14 @@ package enum MutationResult: Hashable, Sendable {
     case accepted
     /// This number of messages was removed.
     case removed(Int)
+    /// A queue was purged through an API that returns no count. The value is the count from just before, if known.
+    case purgedAbout(Int?)
+    /// The broker was already as the change asks, so nothing was sent.
+    case unchanged
+    /// A queue was declared with these arguments, which every application that declares it must repeat.
+    case declared(arguments: String)
+    /// The connection of a consumer was closed. The watch finds out whether its acks resume.
+    case closed(AckWatch)
     /// A message was published. `routed` is whether it reached any queue.
     case published(routed: Bool)
     /// Definitions were compared, perhaps after an import.
@@ -22,7 +30,7 @@ package enum MutationResult: Hashable, Sendable {
         case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
         case .moved(let tally, _): tally.atRisk
         case .converted(let conversion): conversion.atRisk
-        case .accepted, .removed, .published, .compared: []
+        case .accepted, .removed, .purgedAbout, .unchanged, .declared, .closed, .published, .compared: []
         }
     }
 }

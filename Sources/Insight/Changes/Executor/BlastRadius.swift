@@ -1,6 +1,5 @@
 import WarrenBasics
-package import WarrenChanges
-package import WarrenConsoleKit
+import WarrenManagementModel
 
 /// What a change would affect, read from the broker shortly before the user confirms it.
 package struct BlastRadius: Sendable {
@@ -13,7 +12,7 @@ package struct BlastRadius: Sendable {
     package var lostMessages: Int?
     /// Whether the user must type the object's name, however few messages are lost.
     package var needsTypedName: Bool
-    /// Whether the broker supports conditional ``Mutation/options``, such as "only if it is empty", for this object.
+    /// Whether the broker supports conditions, such as "only if it is empty", for this object.
     package var allowsOptions: Bool
     /// How to undo the change; nil if that is not possible.
     package var undo: Undo?
@@ -21,6 +20,10 @@ package struct BlastRadius: Sendable {
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
     package var warnings: [String]
+    /// Whether the change needs permissions that could not be checked, so that the broker may still refuse it.
+    package var arePermissionsUnknown = false
+    /// The file to which the change saves messages, and the least that it adds there.
+    var copy: (file: QueueCopy, bytes: Int)?
     /// When this information was read, on the monitor's clock.
     package var readAt: Duration
     /// How often the broker updates its statistics. The figures may have been this old already when they were read.
@@ -44,24 +47,22 @@ package struct BlastRadius: Sendable {
         self.describe = describe
     }
 
-    /// Describes what the change will do, including how old the figures are at `now`.
-    package func phrases(at now: Duration) -> [Phrase] {
-        let age = "\(Figures.age(max(.zero, now - readAt))) old"
-        let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
-        let mainPhrases = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
+    /// Describes what the change will do, including how old the figures may be at `now`.
+    package func sentences(at now: Duration) -> [String] {
+        let main = describe(age(at: now))
         // A short screen drops the last sentences, so the side effects, which the user does not expect, come early.
-        return mainPhrases.prefix(1) + warningPhrases + mainPhrases.dropFirst()
+        return main.prefix(1) + sideEffectSentences + main.dropFirst()
     }
 
-    package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
-
-    /// The warnings, followed by the side effects. The side effects are coloured as warnings only if they endanger
-    /// messages.
-    var warningPhrases: [Phrase] {
-        let effectRole: ThemeRole = effects.endangersMessages ? .warning : .text
-        let allWarnings = warnings + effects.planWarnings
-        return allWarnings.map { ($0, .warning) } + effects.sentences.map { ($0, effectRole) }
+    private func age(at now: Duration) -> String {
+        let sinceReading = max(.zero, now - readAt)
+        guard statisticsInterval > .zero else { return "\(Figures.age(sinceReading)) old" }
+        // An object reports its figures once in each interval, and the broker collects the reports just as often.
+        return "statistics up to \(Figures.age(sinceReading + statisticsInterval * 2)) old"
     }
+
+    /// The warnings, followed by the side effects.
+    package var sideEffectSentences: [String] { warnings + effects.planWarnings + effects.sentences }
 
     /// Whether the change has no warnings or harmful side effects, and does not require typing the object's name.
     package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && !needsTypedName }
@@ -71,5 +72,14 @@ package struct BlastRadius: Sendable {
         guard let lostMessages else { return nil }
         let totalLost = [lostMessages, effects.lostMessages].saturatedSum
         return totalLost > Self.typedNameLimit
+    }
+}
+
+extension BlastRadius {
+    /// Warns that a purge or deletion also destroys delayed messages and dead letters; empty if `count` is 0. For a
+    /// purge it says "may", because RabbitMQ 4.3.6 purges dead letters but 3.10.8 does not.
+    package static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
+        let verb = isPurge ? "May also delete" : "Also deleted"
+        return count > 0 ? ["\(verb): \(count.counting("message")) delayed for a retry or kept as dead letters."] : []
     }
 }

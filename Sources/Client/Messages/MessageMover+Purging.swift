@@ -1,0 +1,86 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+package import WarrenManagementModel
+import WarrenMessagesModel
+
+extension MessageMover: QueuePurging {
+    /// How long a purge waits for a proven connection. The true count is not worth a longer delay.
+    private static let connectionPatience: Duration = .seconds(8)
+    /// After waiting this long in vain, purges do without AMQP for a while, so that a firewall does not delay each one.
+    private static let noticeableDelay: Duration = .seconds(1)
+    private static let pauseAfterTimeout: Duration = .seconds(300)
+    /// How long the broker may take to answer a purge. RabbitMQ itself waits as long for a quorum queue.
+    private static let purgePatience: Duration = .seconds(60)
+
+    /// Leaves the broker in this process to its endpoint, which returns the count itself.
+    package func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
+        guard origin != .thisProcess, queue.name.amqpProblem == nil else { return nil }
+        if let timedOutAt = purgeTimedOutAt.withLock({ $0 }), .now - timedOutAt < Self.pauseAfterTimeout { return nil }
+        let connecting = Task { await provenChannel(in: queue.vhost, at: endpoint) }
+        let start = ContinuousClock.now
+        guard let (connection, channel) = await connecting.value(within: Self.connectionPatience) ?? nil else {
+            if .now - start > Self.noticeableDelay { purgeTimedOutAt.withLock { $0 = .now } }
+            Task { await connecting.value?.connection.close() }
+            return nil
+        }
+        let purging = Task {
+            let result = await Self.purge(queue.name, on: channel)
+            await connection.close()
+            return result
+        }
+        guard let result = await purging.value(within: Self.purgePatience) else {
+            Task { await connection.close() }
+            throw Task.isCancelled ? .cancelled : .timedOut("AMQP", after: Self.purgePatience)
+        }
+        return try result.get()
+    }
+
+    /// Nil after any error, because the management API can purge the queue instead.
+    private func provenChannel(in vhost: String, at endpoint: any Inspecting) async -> (
+        connection: ClientConnection, channel: ClientChannel
+    )? {
+        // Even an address that the user gave must be proven, like a listener.
+        let proof = await BrokerProof(.listeners, at: endpoint, onlyReads: false)
+        for var uri in (try? await addresses()) ?? [] {
+            uri.virtualHost = vhost
+            guard let connection = try? await proof.open(uri) else { continue }
+            if let channel = try? await connection.openChannel() { return (connection, channel) }
+            await connection.close()
+        }
+        return nil
+    }
+
+    private static func purge(_ name: String, on channel: ClientChannel) async -> Result<Int?, EndpointError> {
+        do throws(ClientError) {
+            guard case .queuePurgeOK(let reply) = try await channel.call(QueuePurge(queue: name)) else {
+                return .failure(.malformed("a wrong answer to queue.purge"))
+            }
+            return .success(Int(reply.messageCount))
+        } catch .refused(ReplyCode.accessRefused.rawValue, _) {
+            // The user of the management API may have other permissions.
+            return .success(nil)
+        } catch .refused(ReplyCode.notFound.rawValue, let text), .refused(ReplyCode.resourceLocked.rawValue, let text) {
+            return .failure(.refused("the purge", reason: text))
+        } catch {
+            return .failure(.unreachable("AMQP", reason: .connectionClosed))
+        }
+    }
+}
+
+extension Task where Failure == Never {
+    /// The task's value; nil if it takes too long, or if the caller is cancelled. The task is then cancelled but not
+    /// awaited, because it may be waiting for a socket.
+    fileprivate func value(within limit: Duration) async -> Success? {
+        let (values, continuation) = AsyncStream<Success>.makeStream()
+        Task<Void, Never> { continuation.yield(await value) }
+        let timer = Task<Void, any Error> {
+            try await Task<Never, Never>.sleep(for: limit)
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        for await value in values { return value }
+        cancel()
+        return nil
+    }
+}

@@ -1,0 +1,30 @@
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+/// The clients with which a ``ChangeOrder`` does its work.
+package protocol BrokerClients: Sendable {
+    var endpoint: any Inspecting & Administering { get }
+    /// Nil if no AMQP address is known.
+    var mover: (any MessageMoving)? { get }
+    /// Shows how far a move has got. One order may make several moves.
+    var reportProgress: @Sendable (MoveOrder, MoveTally) -> Void { get }
+}
+
+extension BrokerClients {
+    /// Carries out a move, and reports its progress. `holder` is the mover that already holds the messages, if any.
+    /// - Throws: If no AMQP address is known, or the mover's error.
+    package func move(_ order: MoveOrder, by holder: (any MessageMoving)? = nil) async throws(EndpointError)
+        -> MoveTally
+    {
+        guard let mover = holder ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
+        return try await mover.move(order, at: endpoint) { reportProgress(order, $0) }
+    }
+
+    /// Casts the endpoint to the protocol of an optional feature.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the endpoint does not support the feature.
+    package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {
+        if let feature = endpoint as? Feature { return feature }
+        throw .notBegun("the change", reason: "the endpoint does not support it")
+    }
+}

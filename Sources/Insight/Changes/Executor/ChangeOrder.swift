@@ -1,0 +1,135 @@
+package import WarrenManagementModel
+package import WarrenMonitor
+
+/// One change to a broker: its description, its target, what it affects and how it is made. The ``Executor`` carries it
+/// out, whether it comes from a key or from a command.
+package struct ChangeOrder: Sendable {
+    /// The verb and the names that describe the change on the screen and in the action log.
+    package let words: Words
+    /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
+    package let target: ObjectID
+    /// The individual changes that it makes, from which its ``SideEffects`` are computed. Empty only if it does not
+    /// change the broker.
+    package var changes: [Change]
+    package var kind: Kind
+    /// The parameters of the change that are written to the action log. They never include a message body, which may be
+    /// confidential.
+    package var logged: [String: JSONValue]
+    /// The complete request, for changes whose ``logged`` settings omit a part of it. It is used only to compare two
+    /// changes.
+    package var request: (any Hashable & Sendable)?
+    /// Reads the target object and describes what will happen to it. ``readConsequences(_:)`` adds the side effects on
+    /// other objects.
+    package var readBlastRadius: Describe
+    /// Sends the change to the broker, and waits for the result.
+    package var perform: Work
+    /// Runs instead of ``perform`` if the user has agreed to give up a safeguard against losing messages (see
+    /// ``SideEffects/needsOwnConfirmation``).
+    package var performAtOwnRisk: Work?
+    /// What to look for on the broker, if the change gets no response, to find out whether it was made. Nil if the
+    /// broker's state cannot show that.
+    package var evidence: Evidence?
+    /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
+    package var onlyReads: Bool
+    /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.
+    package var usesAMQP: Bool
+    /// What the user's permissions must allow, by the name of each queue or exchange in the target's vhost.
+    package var permissions: [(name: String, operation: ObjectRights.Operation)] = []
+
+    package init(
+        words: Words, target: ObjectID, changes: [Change], kind: Kind = .other, logged: [String: JSONValue] = [:],
+        request: (any Hashable & Sendable)? = nil, readBlastRadius: @escaping Describe, perform: @escaping Work,
+        evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false
+    ) {
+        self.words = words
+        self.target = target
+        self.changes = changes
+        self.kind = kind
+        self.logged = logged
+        self.request = request
+        self.readBlastRadius = readBlastRadius
+        self.perform = perform
+        self.evidence = evidence
+        self.onlyReads = onlyReads
+        self.usesAMQP = usesAMQP
+    }
+
+    package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
+    package typealias Work = @Sendable (any BrokerClients) async throws(EndpointError) -> MutationResult
+
+    /// Marks purges and queue conversions, because the console has to recognise them however they are carried out. For
+    /// example, a purge that keeps a copy is carried out as a move.
+    package enum Kind: Sendable { case purge, conversion, other }
+
+    /// How a change is described to the user.
+    package struct Words: Hashable, Sendable {
+        /// The action as a verb, such as "purge" or "publish to".
+        package let verb: String
+        /// The verb while the change is in progress, such as "Purging" or "Publishing to".
+        package let inProgress: String
+        /// The kind of its target: "queue".
+        package let noun: String
+        /// The display name of its target.
+        package let title: String
+        /// The label of the button that confirms it; nil for the verb.
+        package var button: String?
+        /// Whether the target is a queue.
+        package private(set) var isAboutQueue = false
+
+        package init(verb: String, inProgress: String, noun: String, title: String, button: String? = nil) {
+            self.verb = verb
+            self.inProgress = inProgress
+            self.noun = noun
+            self.title = title
+            self.button = button
+        }
+
+        /// The words for a change to a queue. `queue` becomes the ``title``.
+        package init(verb: String, inProgress: String, queue: String, button: String? = nil) {
+            self.init(verb: verb, inProgress: inProgress, noun: "queue", title: queue, button: button)
+            isAboutQueue = true
+        }
+    }
+
+    /// The verb and its object, such as "purge orders".
+    package var title: String { "\(words.verb) \(words.title)" }
+
+    /// The order to carry out once the user has confirmed `radius`. If that gives up a safeguard, the order runs
+    /// ``performAtOwnRisk`` instead of ``perform``.
+    package func confirmed(after radius: BlastRadius) -> ChangeOrder {
+        var order = self
+        if radius.effects.needsOwnConfirmation { order.perform = performAtOwnRisk ?? perform }
+        return order
+    }
+
+    /// Reads everything that a confirmation shows: the blast radius, with the side effects on other objects. The user
+    /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
+    package func readConsequences(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
+        do throws(EndpointError) {
+            let effects = try await SideEffects.read(changes, at: endpoint)
+            var radius = try await readBlastRadius(endpoint, effects)
+            radius.effects = effects
+            if effects.needsOwnConfirmation || effects.losesUncountedMessages { radius.needsTypedName = true }
+            return .success(radius)
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    func run(_ clients: any BrokerClients) async -> Result<MutationResult, EndpointError> {
+        do throws(EndpointError) { return .success(try await perform(clients)) } catch { return .failure(error) }
+    }
+}
+
+extension ChangeOrder: Hashable {
+    /// Whether both ask the broker for the same thing.
+    package static func == (left: ChangeOrder, right: ChangeOrder) -> Bool {
+        left.words == right.words && left.target == right.target && left.logged == right.logged
+            && left.request.map { AnyHashable($0) } == right.request.map { AnyHashable($0) }
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(words)
+        hasher.combine(target)
+    }
+}

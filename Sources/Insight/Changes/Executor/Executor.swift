@@ -1,0 +1,132 @@
+package import Foundation
+package import WarrenManagementModel
+import WarrenMonitor
+
+/// Plans changes and carries them out. Every key and command that changes a queue, a message or a definition calls it.
+///
+/// ```swift
+/// let order = ChangeOrder.purgeQueue(id)
+/// let radius = try await executor.plan(order)  // A dry run ends here.
+/// let outcome = await executor.carryOut(order.confirmed(after: radius))
+/// ```
+package struct Executor: Sendable {
+    /// Says why an order must wait for the majority of the cluster; nil if it need not.
+    package typealias MajorityCheck = @Sendable (ChangeOrder) async throws(EndpointError) -> String?
+
+    package struct Outcome: Sendable {
+        package let result: Result<MutationResult, EndpointError>
+        /// Why the result is missing from the action log. The change itself is not affected.
+        package var logFailure: EndpointError?
+    }
+
+    package let clients: any BrokerClients
+    private let log: ActionLog
+    private let lockRefusal: String?
+    private let majorityRefusal: MajorityCheck
+
+    /// - Parameters:
+    ///   - lockRefusal: Why the broker must not be changed now; nil if it may be.
+    ///   - majorityRefusal: For a caller that watches the cluster anyway. By default the broker is asked.
+    package init(
+        _ clients: any BrokerClients, log: ActionLog, lockRefusal: String?, majorityRefusal: MajorityCheck? = nil
+    ) {
+        self.clients = clients
+        self.log = log
+        self.lockRefusal = lockRefusal
+        let askBroker: MajorityCheck = { order throws(EndpointError) in
+            try await Majority.refusal(of: order, at: clients.endpoint)
+        }
+        self.majorityRefusal = majorityRefusal ?? askBroker
+    }
+
+    /// Reads what an order would do. It changes nothing, so it also works on a locked broker.
+    /// - Throws: The error that the order would meet, as far as that can be known beforehand.
+    package func plan(_ order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
+        try await checkReadiness(for: order)
+        var radius = try await order.readConsequences(clients.endpoint).get()
+        radius.arePermissionsUnknown = try await !checkPermissions(for: order)
+        return radius
+    }
+
+    /// The part of ``plan(_:)`` that reads nothing of the order's target, for a caller that plans a move itself.
+    package func checkReadiness(for order: ChangeOrder) async throws(EndpointError) {
+        try log.checkWritable()
+        try await checkMajority(for: order)
+    }
+
+    /// - Throws: `diskFailed` if the copies of several plans do not fit on the disk together.
+    package func checkRoom(for plans: [BlastRadius]) throws(EndpointError) {
+        let copies = plans.compactMap(\.copy)
+        try copies.first?.file.checkRoom(forBytes: copies.map(\.bytes).saturatedSum)
+    }
+
+    /// Logs an order, carries it out and logs its result. Nothing is sent if the broker is locked, if it lacks a
+    /// majority that the order needs, or if the first line cannot be logged. No order is sent twice.
+    package func carryOut(_ order: ChangeOrder) async -> Outcome {
+        var record = ActionRecord(order, endpoint: clients.endpoint.address, time: Date())
+        do throws(EndpointError) {
+            if let lockRefusal, !order.onlyReads { throw .notPermitted(reason: lockRefusal) }
+            try await checkMajority(for: order)
+            try log.append(record)
+        } catch {
+            // A check that timed out must not look like a change whose result is unknown.
+            return Outcome(
+                result: .failure(error.leavesResultUnknown ? .notBegun("the change", reason: error.message) : error))
+        }
+        var outcome = Outcome(result: await order.run(clients))
+        record.end(with: outcome.result, at: Date())
+        do { try log.append(record) } catch { outcome.logFailure = error }
+        return outcome
+    }
+
+    private func checkMajority(for order: ChangeOrder) async throws(EndpointError) {
+        if let reason = try await majorityRefusal(order) { throw .notBegun("the change", reason: reason) }
+    }
+
+    /// Throws if the user's permissions forbid the order. Returns false if they cannot be read: only an administrator
+    /// may read them, and the broker has no record of a user who comes from LDAP or a token.
+    private func checkPermissions(for order: ChangeOrder) async throws(EndpointError) -> Bool {
+        guard !order.permissions.isEmpty else { return true }
+        let broker = try await clients.endpoint.capabilities()
+        guard let user = broker.user else { return true }
+        guard let permission = try await permission(of: user, in: order.target.vhost) else { return false }
+        let vhost = order.target.vhost
+        for (name, operation) in order.permissions {
+            let isExchange = operation == .publish
+            let rights = ObjectRights.all(
+                of: permission, queues: isExchange ? [] : [QueueInfo(vhost: vhost, name: name)],
+                exchanges: isExchange ? [ExchangeInfo(vhost: vhost, name: name)] : [], on: broker)
+            guard rights.first?.answers[operation] == .no else { continue }
+            let kind =
+                switch operation {
+                case .declare: "configure"
+                case .publish, .bindTo: "write"
+                case .consume, .purge, .bindFrom: "read"
+                }
+            throw .notPermitted(
+                reason:
+                    "\(user.name) has no \(kind) permission for \(name.isEmpty ? "the default exchange" : name) in vhost \(vhost)"
+            )
+        }
+        return true
+    }
+
+    private func permission(of user: EndpointUser, in vhost: String) async throws(EndpointError) -> PermissionInfo? {
+        guard user.has(.administrator) else { return nil }
+        do throws(EndpointError) {
+            return try await clients.endpoint.configuring.settings([.permission], vhost: vhost, name: user.name)
+                .permissions.first
+        } catch let error where error.isRefusal {
+            return nil
+        }
+    }
+}
+
+extension ActionRecord {
+    /// The record of an order about to be sent.
+    package init(_ order: ChangeOrder, endpoint: String, time: Date) {
+        self.init(
+            action: order.words.verb, kind: order.words.noun, target: order.target, settings: order.logged,
+            endpoint: endpoint, time: time)
+    }
+}

@@ -1,0 +1,105 @@
+package import WarrenManagementModel
+import WarrenMonitor
+
+extension ChangeOrder {
+    package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> ChangeOrder {
+        ChangeOrder(
+            words: Words(verb: "declare", inProgress: "Declaring", queue: id.name),
+            target: id, changes: [.declareQueue(id, settings)],
+            logged: [
+                "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
+                "arguments": .object(settings.arguments),
+            ],
+            request: settings,
+            readBlastRadius: { _, effects in
+                BlastRadius { _ in ["Declares the queue \(id.name)."] + effects.planDetails }
+            },
+            perform: { clients throws(EndpointError) in
+                try await clients.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
+                return .accepted
+            }, evidence: .queue(id, exists: true))
+    }
+
+    /// Declares a deleted queue again, unless it already exists. It may have been recreated on purpose with other
+    /// arguments, because deleting a queue is the only way to change them.
+    package static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> ChangeOrder {
+        var restore = declareQueue(id, settings)
+        restore.perform = { [declare = restore.perform] clients throws(EndpointError) in
+            guard try await clients.endpoint.existingQueue(id) == nil else { return .accepted }
+            return try await declare(clients)
+        }
+        return restore
+    }
+
+}
+
+extension NewQueue {
+    /// Declares the queues that are missing, so it can be repeated.
+    package var order: ChangeOrder {
+        var order = ChangeOrder.declareQueue(id, settings)
+        order.permissions = [(id.name, .declare)]
+        if let deadLetters {
+            order.changes.insert(.declareQueue(deadLetters.id, deadLetters.settings), at: 0)
+            order.logged["dead_letter_queue"] = .string(deadLetters.id.name)
+            // Dead-lettering requires the permissions to read the queue and to write to the exchange.
+            order.permissions += [(deadLetters.id.name, .declare), (id.name, .consume), ("", .publish)]
+        }
+        order.readBlastRadius = { endpoint, effects throws(EndpointError) in
+            let created = try await missingQueues(at: endpoint).reversed().compactMap {
+                $0.id == id ? queueSentence : deadLetterSentence
+            }
+            let summary = created.isEmpty ? "Nothing needs to be declared." : created.joined(separator: " ")
+            return BlastRadius { _ in [summary] + effects.planDetails }
+        }
+        order.perform = { clients throws(EndpointError) in
+            let missing = try await missingQueues(at: clients.endpoint)
+            if missing.isEmpty { return .unchanged }
+            for (queue, settings) in missing {
+                do throws(EndpointError) {
+                    try await clients.endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: settings)
+                } catch let error where error.isRefusal && queue != missing[0].id {
+                    throw .refused("\(queue.name) after \(missing[0].id.name) was created", reason: error.message)
+                }
+            }
+            let isPlain = settings.arguments.isEmpty || settings.arguments == ["x-queue-type": "classic"]
+            return isPlain ? .accepted : .declared(arguments: settings.arguments.pairs)
+        }
+        return order
+    }
+
+    /// The queues to declare. The dead-letter queue comes first, so that every dead letter has a target.
+    /// - Throws: `notBegun` if the queue exists with other settings, because they cannot be changed.
+    private func missingQueues(at endpoint: any Inspecting) async throws(EndpointError) -> [(
+        id: QueueID, settings: QueueSettings
+    )] {
+        var missing: [(id: QueueID, settings: QueueSettings)] = []
+        if let deadLetters, try await endpoint.existingQueue(deadLetters.id) == nil { missing.append(deadLetters) }
+        guard let existing = try await endpoint.existingQueue(id) else { return missing + [(id, settings)] }
+        let differences = differences(from: existing)
+        guard differences.isEmpty else {
+            throw .notBegun(
+                "the declaration",
+                reason:
+                    "\(id.name) already exists, but \(differences.joined(separator: ", and ")); a queue keeps the settings that it was declared with"
+            )
+        }
+        return missing
+    }
+
+    /// Clauses such as "x-max-length is 5 instead of 10".
+    private func differences(from existing: QueueInfo) -> [String] {
+        var asked = settings.arguments
+        asked["x-queue-type"] = .string((settings.type ?? .classic).rawValue)
+        asked["durable"] = .bool(settings.durable)
+        asked["auto-delete"] = .bool(settings.autoDelete)
+        asked["exclusive"] = false
+        var actual = existing.arguments
+        actual["x-queue-type"] = .string((existing.type ?? .classic).rawValue)
+        actual["durable"] = .bool(existing.durable ?? settings.durable)
+        actual["auto-delete"] = .bool(existing.autoDelete ?? settings.autoDelete)
+        actual["exclusive"] = .bool(existing.exclusive ?? false)
+        return Set(asked.keys).union(actual.keys).sorted().filter { asked[$0] != actual[$0] }.map { name in
+            "\(name) is \(actual[name]?.json ?? "unset") instead of \(asked[name]?.json ?? "unset")"
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import WarrenBasics
+import WarrenManagementModel
+
+extension ChangeOrder {
+    /// Imports the differences in `comparison`, but fails if the broker has changed since they were found. After the
+    /// import it compares again, to show what still differs. `isFiltered` adds a warning that rows hidden by the
+    /// list's filter are imported too.
+    package static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> ChangeOrder {
+        let request = comparison.request
+        let differencesToSend = comparison.differences.filter(\.isSent)
+
+        return ChangeOrder(
+            words: Words(
+                verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: comparison.changes,
+            logged: comparison.sentCountsByKind,
+            readBlastRadius: { _, _ in
+                let sentences = comparison.sentences(isFiltered: isFiltered)
+                return BlastRadius { _ in sentences }
+            },
+            perform: { clients throws(EndpointError) in
+                let currentComparison: DefinitionsComparison
+                do throws(EndpointError) { currentComparison = try await request.compare(with: clients.endpoint) } catch
+                { throw .notBegun("the import", reason: error.reason) }
+                guard currentComparison.differences.filter(\.isSent) == differencesToSend else {
+                    throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
+                }
+                try await currentComparison.send(to: clients.endpoint)
+                // If the import has changed Warren's own login, do not compare again. The broker may reject that
+                // request, which would make a successful import look like a failure.
+                guard currentComparison.loginWarning == nil else { return .accepted }
+                // The import has succeeded even if it cannot be compared again.
+                return (try? await request.afterImport.compare(with: clients.endpoint)).map(MutationResult.compared)
+                    ?? .accepted
+            })
+    }
+}
+
+extension DefinitionsComparison {
+
+    /// What an import does, for its confirmation. `isFiltered` says whether a filter hides some of the differences.
+    fileprivate func sentences(isFiltered: Bool) -> [String] {
+        // A sentence such as "Added: queue 3, exchange 1."; nil if no difference has this verdict.
+        func countsByKind(_ verdict: Difference.Verdict, _ verb: String) -> String? {
+            let byKind = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
+            let counts = byKind.sorted { $0.key.rawValue < $1.key.rawValue }
+                .map { "\($0.key.noun) \($0.value.count.grouped)" }
+            return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
+        }
+        let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
+        let newVhostNote = addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil
+        let blockedNote = blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."
+        return [
+            loginWarning,
+            isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
+            countsByKind(.added, "Added"),
+            countsByKind(.changed, "Replaced"),
+            "No definition is deleted." + blockedNote,
+            newVhostNote,
+        ].compactMap { $0 } + notes
+    }
+}

@@ -1,0 +1,48 @@
+import WarrenBasics
+import WarrenManagementModel
+package import WarrenMessagesModel
+import WarrenMonitor
+
+extension ChangeOrder {
+    /// Moves, copies, saves, restores or drops messages. `summary` replaces the first sentence of the confirmation.
+    package static func move(_ order: MoveOrder, summary: String? = nil) -> ChangeOrder {
+        let (verb, inProgress) = order.verbs
+        let usesAMQP = order.source == .queue || order.publishes
+        return ChangeOrder(
+            words: Words(
+                verb: verb, inProgress: inProgress.capitalizedFirst,
+                queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
+                button: order.target == .nowhere ? "Drop" : "Start"),
+            target: order.from, changes: [.move(order)], logged: order.logged, request: order,
+            readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
+            perform: { clients throws(EndpointError) in .moved(try await clients.move(order), by: order) },
+            // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
+            onlyReads: order.keeps && !usesAMQP, usesAMQP: usesAMQP)
+    }
+
+    /// Converts a classic queue to a quorum queue, or resumes an interrupted conversion. `order` comes from
+    /// ``Conversion/order(for:safetyCopies:)``.
+    package static func convert(_ order: MoveOrder) -> ChangeOrder {
+        var conversion = ChangeOrder(
+            words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
+            target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
+            readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
+            perform: conversionWork(order), usesAMQP: true)
+        conversion.permissions = [(order.from.name, .declare), (order.from.name, .consume)]
+        // If the user accepts the risk, the conversion may also give messages another exchange or routing key.
+        var riskyOrder = order
+        riskyOrder.allowsReaddressing = true
+        conversion.performAtOwnRisk = conversionWork(riskyOrder)
+        return conversion
+    }
+
+    private static func conversionWork(_ order: MoveOrder) -> Work {
+        { clients throws(EndpointError) in
+            guard let mover = clients.mover as? any QueueLocking else {
+                throw .notBegun("the conversion", reason: "no AMQP address is known")
+            }
+            return .converted(
+                try await Conversion.run(order, at: clients.endpoint, by: mover) { clients.reportProgress($0, $1) })
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// What must be known of a queue before it is changed. A refusal is nil if nothing stands in the way.
+extension QueueInfo {
+    /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
+    /// It is computed from the total, ready and unacked counts, because every queue listing has those.
+    package var heldBack: Int {
+        guard self.type == .quorum || self.type == nil, let total = self.messages, let ready = self.messagesReady,
+            let unacked = self.messagesUnacknowledged
+        else { return 0 }
+        let notReady = max(0, max(0, total) - max(0, ready))
+        return max(0, notReady - max(0, unacked))
+    }
+
+    /// Takes the message counts from a list without statistics. Such a list is more recent, because RabbitMQ's
+    /// statistics are up to 10 s old.
+    mutating func updateCounts(from listed: QueueInfo) {
+        guard let ready = listed.messagesReady else { return }
+        if let bytes = self.messageBytesReady, let count = self.messagesReady, count != ready {
+            // Assume that the mean message size is unchanged. An empty queue has none.
+            self.messageBytesReady = count > 0 ? (bytes / count) &* ready : nil
+        }
+        self.messages = listed.messages
+        self.messagesReady = ready
+        self.messagesUnacknowledged = listed.messagesUnacknowledged
+    }
+
+    package var exclusiveRefusal: String? {
+        self.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
+    }
+
+    /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts
+    /// as down, because it has stopped its members.
+    package func majorityRefusal(among nodes: [NodeInfo]) -> String? {
+        let downNodes = nodes.filter { $0.running == false || $0.beingDrained == true }.map(\.name)
+        let members = Set(self.members ?? [])
+        let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
+        guard isMinority || self.state == "minority" else { return nil }
+        return "the queue is unavailable: most of its members are down"
+    }
+
+    package func outageRefusal(among nodes: [NodeInfo]) -> String? {
+        if let refusal = majorityRefusal(among: nodes) { return refusal }
+        if isDown { return "the queue is \(self.state ?? "down")" }
+        let node = nodes.first { $0.name == self.node }
+        return node?.running == false ? "its node \(self.node ?? "") is down" : nil
+    }
+
+    package func purgeRefusal(among nodes: [NodeInfo]) -> String? {
+        if let refusal = exclusiveRefusal ?? outageRefusal(among: nodes) { return refusal }
+        return self.type == .stream ? "streams cannot be purged; they drop messages by age and size" : nil
+    }
+}
