@@ -1,0 +1,257 @@
+"""Every message that a change of policies costs was predicted: a certain loss with its count, a possible one with its condition.
+
+As in test_message_safety.py, each case builds a random queue and an untouched twin. Warren predicts a random change of the
+queue's policies, and the change is made. Clients then use both queues in the same way, step by step. The broker's counts show
+after each step how many messages are gone. If the queue has lost more than its twin, the prediction must have said why.
+
+A failure names its case; `--seed CASE --rounds 1` replays it.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import json
+import random
+import re
+import time
+
+import pika
+import pytest
+
+from brokers import eventually
+from place import Place
+from terminal import Console
+
+HOUR_MS, BODY_BYTES = 3_600_000, 1_000
+# The cases of a batch take each step together, because a quorum queue reports its counts only every five seconds.
+BATCH, REPORT_SECONDS = 50, 5.5
+# A full quorum queue tells its channels asynchronously, so it takes an uncertain number of messages beyond its limit.
+MAX_OVERSHOOT = 3
+SIDES = ["work", "twin"]
+OPERATOR_KEYS = {"max-length", "max-length-bytes", "message-ttl", "delivery-limit", "overflow"}
+
+COUNTED_LOSS = r"(?:A length limit drops|Deletes|rejects dead letters:) (about )?(\d+) message"
+LENGTH = "dropped from the head|new messages are refused"
+RETENTION = "oldest segments"
+# The sentences that name a condition which each step can bring about.
+CONDITIONS = {
+    "change": RETENTION,
+    "publish": f"{LENGTH}|{RETENTION}|expire after 0",
+    "requeue": "dropped from the head|delivery fails more than 0|expire after 0",
+    "fail": "delivery fails more than [012] |dropped from the head",
+    "reject": "Rejected messages are dropped"}
+
+
+def draw_settings(rng, kind):
+    """Arguments without "x-", which are also the keys of a policy."""
+    if kind == "stream":
+        return rng.choice([{}, {"max-age": "1h"}, *({"max-length-bytes": size * BODY_BYTES} for size in (5, 12, 500))])
+    dead_letters = {"dead-letter-exchange": rng.choice(["kept", "kept", "nowhere"])}
+    choices = [{"max-length": rng.randint(1, 14)}, {"max-length": rng.randint(1, 14)}, {"max-length-bytes": rng.randint(2, 14) * BODY_BYTES + 900},
+               {"overflow": "reject-publish"}, {"overflow": "drop-head"}, {"message-ttl": rng.choice([0, HOUR_MS])}, dead_letters]
+    if kind == "quorum":
+        at_least_once = {"dead-letter-exchange": rng.choice(["kept", "nowhere", "nowhere"]), "dead-letter-strategy": "at-least-once", "overflow": "reject-publish"}
+        choices += [{"delivery-limit": rng.choice([0, 1, 5])}, {"dead-letter-strategy": "at-most-once"}, *[at_least_once] * 3]
+    else:
+        choices += [{"overflow": "reject-publish-dlx"}]
+    return {key: value for each in rng.sample(choices, rng.randint(0, 3)) for key, value in each.items()}
+
+
+class Case:
+    """Dead letters reach a queue through the exchange `kept`, and none through `nowhere`."""
+
+    def __init__(self, number, release):
+        self.number = number
+        rng = random.Random(number)
+        self.kind = rng.choice(["classic"] * 2 + ["quorum"] * 4 + ["stream"] * (release != "warren"))
+
+        def draw(name):
+            settings = draw_settings(rng, self.kind)
+            # Only RabbitMQ 4 lets an operator set the overflow.
+            allowed = OPERATOR_KEYS if release == "4.3" else OPERATOR_KEYS - {"overflow"}
+            return {key: value for key, value in settings.items() if name != "operator" or key in allowed} or draw(name)
+
+        self.arguments = draw_settings(rng, self.kind)
+        self.policies = {name: draw(name) for name, share in [("low", 0.2), ("main", 0.7), ("operator", 0.25)] if rng.random() < share}
+        # The policy that is changed, and its new definition; None clears it.
+        self.changed = rng.choice(["main", "high", "operator", *self.policies])
+        self.definition = None if self.changed in self.policies and rng.random() < 0.5 else draw(self.changed)
+        if self.definition and self.kind != "stream" and rng.random() < 0.3:
+            self.definition["max-length"] = rng.randint(1, 5)
+        self.ready, self.rejected = rng.randint(0, 12), rng.choice([0, 2, 4])
+        self.unacked, self.delayed = rng.choice([(0, 0), (3, 0)] + [(0, 1)] * (self.kind == "quorum" and release == "4.3"))
+        if self.delayed:
+            self.arguments |= {"delayed-retry-type": "failed", "delayed-retry-min": HOUR_MS, "delayed-retry-max": HOUR_MS}
+        if self.kind == "stream":
+            self.arguments["stream-max-segment-size-bytes"] = 2 * BODY_BYTES
+
+    def __str__(self):
+        return ", ".join(f"{name}={value}" for name, value in vars(self).items())
+
+
+class Run:
+    """A case on a broker. Each step is a method that takes the name of the queue or its twin."""
+
+    def __init__(self, case, place):
+        self.case, self.place, self.channel = case, place, place.channel
+        self.sent, self.held, self.prediction = collections.Counter(), {}, ""
+        # For each step, how many messages of each side were gone after it. A refused message counts as gone.
+        self.gone = {}
+        # The nacks of each side in the latest publishing step.
+        self.refused = {}
+        self.channel.confirm_delivery()
+
+    def policy(self, side, name, settings):
+        priority = {"low": 0, "main": 1, "high": 2, "operator": 0}[name]
+        return {"pattern": f"^{side}$", "apply-to": "queues", "priority": priority, "definition": settings}
+
+    def put_policy(self, side, name, settings):
+        kind = "operator-policies" if name == "operator" else "policies"
+        if settings is None:
+            self.place.api("DELETE", kind, f"/{side}-{name}")
+        else:
+            self.place.api("PUT", kind, f"/{side}-{name}", self.policy(side, name, settings))
+
+    def take(self, side, count):
+        """The tags of up to `count` deliveries."""
+        deliveries = [self.channel.basic_get(side)[0] for _ in range(count) if self.case.kind != "stream"]
+        return [each.delivery_tag for each in deliveries if each]
+
+    def build(self, side):
+        case, place = self.case, self.place
+        for name, settings in case.policies.items():
+            self.put_policy(side, name, settings)
+        self.channel.exchange_declare("nowhere", "fanout", durable=True)
+        place.declare(f"{side}.dead", "classic")
+        place.bind(f"{side}.dead", "kept", side)
+        place.declare(side, case.kind, **case.arguments)
+        self.publish(side, case.rejected)
+        self.reject(side, case.rejected)
+        self.publish(side, case.delayed)
+        for tag in self.take(side, case.delayed):
+            self.channel.basic_reject(tag)
+        self.publish(side, case.unacked)
+        self.held[side] = self.take(side, case.unacked)
+        self.publish(side, case.ready)
+
+    def change(self, side):
+        if side == "work":
+            text = self.predict_clearing() if self.case.definition is None else self.predict_setting()
+            self.prediction = " ".join(re.sub("[│─╭╮╰╯]", " ", text).split())
+            self.put_policy(side, self.case.changed, self.case.definition)
+
+    def predict_setting(self):
+        """An import without --yes prints what the console's dialog would say."""
+        case, place = self.case, self.place
+        identity, policy = {"vhost": place.vhost, "name": f"work-{case.changed}"}, self.policy("work", case.changed, case.definition)
+        definitions = {"policies": [identity | policy]}
+        if case.changed == "operator":
+            definitions = {"parameters": [identity | {"component": "operator_policy", "value": policy}]}
+        (place.folder / "policy.json").write_text(json.dumps(definitions))
+        result = place.warren("definitions", "import", place.folder / "policy.json", "--vhost", place.vhost)
+        assert "add --yes" in result.stderr or case.definition == case.policies.get(case.changed), (str(case), result)
+        return result.stderr
+
+    def predict_clearing(self):
+        name = f"work-{self.case.changed}"
+        with Console(self.place.folder, self.place.binary, "--context", self.place.vhost) as console:
+            console.expect("live")
+            console.press("8")
+            console.expect(name)
+            console.press(f"/{name}\r", "\x04")
+            return console.expect("Cancel", " old").rpartition("policy?")[2]
+
+    def publish(self, side, count=16):
+        self.sent[side] += count
+        self.refused[side] = 0
+        for _ in range(count):
+            try:
+                self.channel.basic_publish("", side, bytes(BODY_BYTES), pika.BasicProperties(delivery_mode=2))
+            except pika.exceptions.NackError:
+                self.refused[side] += 1
+
+    def requeue(self, side):
+        for tag in self.held[side]:
+            self.channel.basic_reject(tag)
+
+    def fail(self, side):
+        # A delayed message does not come back in time to fail again.
+        for _ in range(0 if self.case.delayed else 3):
+            for tag in self.take(side, 1):
+                self.channel.basic_reject(tag)
+
+    def reject(self, side, count=2):
+        for tag in self.take(side, count):
+            self.channel.basic_reject(tag, requeue=False)
+
+    def count(self, step, counts):
+        vhost = self.place.vhost
+        self.gone[step] = [self.sent[side] - counts[vhost, side] - counts[vhost, f"{side}.dead"] for side in SIDES]
+
+    def differs_by_overshoot(self, difference):
+        """Whether both queues have only refused messages, and about equally many."""
+        lost = self.gone["publish"][0] - self.gone["change"][0]
+        return self.case.kind == "quorum" and self.refused["twin"] and lost == self.refused["work"] and 0 < difference <= MAX_OVERSHOOT
+
+    def judge(self):
+        """Returns what was seen, for the statistics of the run."""
+        counted = re.findall(COUNTED_LOSS, self.prediction)
+        predicted, tolerance = sum(int(count) for _, count in counted), sum(bool(about) for about, _ in counted)
+        # How many more the queue has lost than its twin, since the change.
+        excess = {step: (work - twin) - (self.gone["build"][0] - self.gone["build"][1]) for step, (work, twin) in self.gone.items()}
+        if self.case.kind != "stream":
+            assert abs(excess["change"] - predicted) <= tolerance, f"the change deleted {excess['change']}"
+        seen = {"counted loss"} if predicted else set()
+        explained = excess["change"] if counted else 0
+        for step, condition in CONDITIONS.items():
+            if step == "publish" and self.differs_by_overshoot(excess[step] - explained):
+                explained = excess[step]
+            if excess[step] > explained:
+                assert re.search(condition, self.prediction), f"the step '{step}' lost {excess[step] - explained}"
+                seen.add(f"named loss at '{step}'")
+                explained = excess[step]
+        return seen or {"no loss"}
+
+
+def settled_counts(broker, runs, report_seconds):
+    """The messages of each queue, once two successive reports agree."""
+    def is_settled():
+        time.sleep(report_seconds)
+        # The second list is more recent, but has no counts of streams.
+        queues = [each for query in ("columns=vhost,name,messages", "disable_stats=true&enable_queue_totals=true") for each in broker.api("GET", f"queues?{query}")[1]]
+        readings.append({(each["vhost"], each["name"]): each["messages"] for each in queues if each["vhost"] in vhosts and "messages" in each})
+        return readings[-1] == readings[-2] and len(readings[-1]) == 2 * len(SIDES) * len(runs)
+
+    vhosts, readings = {run.place.vhost for run in runs}, [None]
+    eventually(is_settled, "settled counts")
+    return readings[-1]
+
+
+def run_batch(broker, release, binary, folder, numbers):
+    with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(6) as pool:
+        runs = []
+        for number in numbers:
+            (folder / str(number)).mkdir()
+            runs.append(Run(Case(number, release), stack.enter_context(contextlib.closing(Place(broker, binary, folder / str(number))))))
+        for step in ["build", *CONDITIONS]:
+            list(pool.map(lambda run: [getattr(run, step)(side) for side in SIDES], runs))
+            counts = settled_counts(broker, runs, 0.3 if release == "warren" else REPORT_SECONDS)
+            for run in runs:
+                run.count(step, counts)
+    return runs
+
+
+@pytest.mark.parametrize("product, release, cases", [
+    ("warren", "3.10", 10), *(pytest.param(*broker, 300, marks=pytest.mark.long) for broker in [("warren", "3.10"), ("rabbitmq", "3.13"), ("rabbitmq", "4.3")])],
+    indirect=["release"])
+def test_every_message_that_a_change_of_policies_costs_was_predicted(product, release, cases, request, binary, tmp_path, seed, pytestconfig):
+    numbers = range(seed, seed + (pytestconfig.option.rounds or cases))
+    broker, seen, failures = request.getfixturevalue(product), collections.Counter(), []
+    for start in range(0, len(numbers), BATCH):
+        for run in run_batch(broker, "warren" if product == "warren" else release, binary, tmp_path, numbers[start:start + BATCH]):
+            try:
+                seen.update(run.judge())
+            except AssertionError as error:
+                failures.append(run.case.number)
+                print(f"{str(error).splitlines()[0]}: {run.case}; gone: {run.gone}; it said: {run.prediction}", flush=True)
+    print(dict(seen))
+    assert not failures, f"{len(failures)} of {len(numbers)} cases failed"
