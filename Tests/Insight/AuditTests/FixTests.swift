@@ -85,7 +85,7 @@ struct FixTests {
         try await withPlot { plot in
             try await plot.declare("q")
             try await plot.policy(["max-length": 5])
-            let change = try #require(try await changes(of: .dropHead, in: plot).first)
+            let change = try #require(try await changes(of: .dropHead, in: plot).last)
             try await plot.policy(["max-length": 5000])
             await #expect(throws: EndpointError.self) { try await change.checkCurrent(at: plot.endpoint) }
         }

@@ -756,8 +756,8 @@ func remedies(alarm: String) throws {
     }
 }
 
-@Test("closing the connection is the first remedy for a consumer that hangs with several messages")
+@Test("a restart, and then closing the connection, are the remedies for a consumer that hangs with several messages")
 func remedyForHungConsumer() throws {
     let actions = try #require(try remedyActions(for: "stuck-consumer tasks").first)
-    #expect(actions == [.closeConnection, nil])
+    #expect(actions == [nil, .closeConnection, nil])
 }

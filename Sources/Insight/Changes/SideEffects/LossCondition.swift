@@ -43,6 +43,11 @@ package struct LossCondition: Hashable, Comparable, Sendable {
         return thresholds.map(LossCondition.init)
     }
 
+    /// Whether it loses messages even if no client touches them.
+    var losesUnreadMessages: Bool {
+        ![.dropsRejected, .dropsAfterFailures, .deadLettersAfterMilliseconds].contains(kind)
+    }
+
     /// Whether a queue with this condition already gives up every message that `other` would cost.
     func covers(_ other: LossCondition) -> Bool {
         let isWorseFate = kind == .dropsAfterMilliseconds && other.kind == .deadLettersAfterMilliseconds

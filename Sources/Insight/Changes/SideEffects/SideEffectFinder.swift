@@ -38,7 +38,7 @@ struct SideEffectFinder {
     private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
     /// The routes that were followed already, because thousands of queues may share one dead-letter exchange.
-    private var deadLetterTargets: [Batch: [QueueID]] = [:]
+    private var knownTargets: [Batch: [QueueID]] = [:]
 
     /// Computes the ``effects`` and ``edits`` of making all these changes together.
     /// - Throws: The first part of the topology that is needed but has not been read.
@@ -353,6 +353,7 @@ struct SideEffectFinder {
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
         try warnOfReplacedExchangePolicies(in: vhost, before: before, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
+        var newDeadLetterSources: [QueueID] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
             let old = before.choice(for: queue)
@@ -367,7 +368,8 @@ struct SideEffectFinder {
             let rules = QueueRules(
                 type: queue.type, arguments: queue.arguments, policy: new.definition, on: broker.traits)
             try compareLosses(of: queue, from: oldRules, to: rules)
-            if oldRules.keepsDeadLetters, !rules.keepsDeadLetters { try endAtLeastOnce(in: queue.id) }
+            if oldRules.keepsDeadLetters { try followWaitingDeadLetters(of: queue.id, from: oldRules, to: rules) }
+            if rules.deadLettersMore(than: oldRules) { newDeadLetterSources.append(queue.id) }
             newRules[queue.id] = rules
             if mayPushOutMessages(of: queue, from: oldRules, to: rules, on: broker) {
                 newlyLimitedQueues.append((queue.id, rules))
@@ -375,6 +377,7 @@ struct SideEffectFinder {
         }
         // The indexes ignore policies whose patterns they cannot evaluate, so the effects of those are unknown.
         for (policy, _) in before.ignoredPolicies + after.ignoredPolicies { warn(.unknownPattern, of: policy.name) }
+        try warnOfLosses(behind: newDeadLetterSources)
         for (id, rules) in newlyLimitedQueues {
             // Add zero messages, to record only how many of the existing ones the new limit pushes out.
             if let queue = try topology.queueWithStatistics(id) { try add(0, to: queue, rules, isExact: true) }
@@ -438,24 +441,55 @@ struct SideEffectFinder {
         }
     }
 
-    /// Whether the dead letters of a queue with these rules can reach another queue, or wait until they do.
-    private mutating func keepsDeadLetters(of id: QueueID, _ rules: QueueRules) throws(Part) -> Bool {
-        guard let exchange = rules.deadLetterExchange else { return false }
-        if rules.keepsDeadLetters { return true }
-        let letter = Batch(exchange: ObjectID(vhost: id.vhost, name: exchange), key: rules.deadLetterKey, count: 1)
-        if deadLetterTargets[letter] == nil { deadLetterTargets[letter] = Array(try targets(of: letter).keys) }
-        return deadLetterTargets[letter, default: []].contains { $0 != id }
+    /// Warns of the limits of all queues that the dead letters of these queues may pass through.
+    private mutating func warnOfLosses(behind sources: [QueueID]) throws(Part) {
+        var visited: Set<QueueID> = []
+        var remaining = sources
+        while let source = remaining.popLast() {
+            guard let sourceRules = try rules(of: source) else { continue }
+            for id in try deadLetterTargets(of: source, sourceRules) where visited.insert(id).inserted {
+                guard let rules = try rules(of: id) else { continue }
+                let conditions = LossCondition.all(of: rules, keepsDeadLetters: try keepsDeadLetters(of: id, rules))
+                for condition in conditions where condition.losesUnreadMessages {
+                    warn(.newLoss(condition), of: "the dead-letter queue \(id.name)")
+                }
+                remaining.append(id)
+            }
+        }
     }
 
-    /// Records that a queue stops keeping its dead letters until their target confirms them.
-    private mutating func endAtLeastOnce(in id: QueueID) throws(Part) {
-        warn(.atLeastOnceEnds, of: id.name)
-        guard try topology.broker().has(.dropsWaitingDeadLetters), let queue = try topology.queueWithStatistics(id)
-        else { return }
-        if queue.messages == nil { effects.mayLoseMany = true }
+    /// Whether the dead letters of a queue with these rules can reach another queue, or wait until they do.
+    private mutating func keepsDeadLetters(of id: QueueID, _ rules: QueueRules) throws(Part) -> Bool {
+        if rules.keepsDeadLetters { return true }
+        return try !deadLetterTargets(of: id, rules).isEmpty
+    }
+
+    private mutating func deadLetterTargets(of id: QueueID, _ rules: QueueRules) throws(Part) -> [QueueID] {
+        guard let exchange = rules.deadLetterExchange else { return [] }
+        let letter = Batch(exchange: ObjectID(vhost: id.vhost, name: exchange), key: rules.deadLetterKey, count: 1)
+        if knownTargets[letter] == nil { knownTargets[letter] = Array(try targets(of: letter).keys) }
+        return knownTargets[letter, default: []].filter { $0 != id }
+    }
+
+    /// Records what becomes of the dead letters that a queue keeps until their target confirms them. They take the new
+    /// route, or are deleted if at-least-once dead-lettering ends.
+    private mutating func followWaitingDeadLetters(of id: QueueID, from old: QueueRules, to new: QueueRules)
+        throws(Part)
+    {
+        if new.keepsDeadLetters, new.hasSameDeadLetterRoute(as: old) { return }
+        if !new.keepsDeadLetters { warn(.atLeastOnceEnds, of: id.name) }
+        guard let queue = try topology.queueWithStatistics(id) else { return }
         // The total is more recent than its parts.
         let waiting = queue.heldBack - min(queue.heldBack, max(0, queue.messagesDelayed ?? 0))
-        if waiting > 0 { effects.deletedDeadLetters[id] = waiting }
+        if new.keepsDeadLetters, let exchange = new.deadLetterExchange {
+            let target = ObjectID(vhost: id.vhost, name: exchange)
+            if waiting > 0 {
+                batches.append(Batch(exchange: target, key: new.deadLetterKey, count: waiting, origins: [id]))
+            }
+        } else if try topology.broker().has(.dropsWaitingDeadLetters) {
+            if queue.messages == nil { effects.mayLoseMany = true }
+            if waiting > 0 { effects.deletedDeadLetters[id] = waiting }
+        }
     }
 
     // MARK: Messages
@@ -612,6 +646,19 @@ extension ConsumerInfo {
 }
 
 extension QueueRules {
+    fileprivate func hasSameDeadLetterRoute(as other: QueueRules) -> Bool {
+        deadLetterExchange.exact == other.deadLetterExchange.exact && deadLetterKey.exact == other.deadLetterKey.exact
+    }
+
+    /// Whether messages are dead-lettered sooner or to another place than under the `old` rules.
+    fileprivate func deadLettersMore(than old: QueueRules) -> Bool {
+        guard hasSameDeadLetterRoute(as: old) else { return true }
+        let before = LossCondition.all(of: old, keepsDeadLetters: false)
+        return LossCondition.all(of: self, keepsDeadLetters: false).contains { condition in
+            !before.contains { $0.covers(condition) }
+        }
+    }
+
     /// How many of `ready` messages exceed the length limits. For the byte limit this is an estimate, based on the mean
     /// size of the messages in `queue`.
     fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {

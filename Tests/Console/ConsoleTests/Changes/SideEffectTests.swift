@@ -138,7 +138,23 @@ struct SideEffectTests {
             .setPolicy(policy(named: "other", priority: 1, ["delivery-limit": 50])),
         ]
         for ending in endings { #expect(try await broker.predicts(ending).hasPrefix("Deletes 50 messages waiting")) }
-        #expect(try await broker.predicts(adding(["delivery-limit": 50])).isEmpty)
+        #expect(try await broker.predicts(adding(["delivery-limit": 50])).contains("Deletes") == false)
+    }
+
+    @Test("dead letters are followed into a target that drops them, also those that were waiting")
+    func lossesInTarget() async throws {
+        let target = queue("dead", ready: 0) { $0.arguments = ["x-max-length": 5, "x-message-ttl": 1_000] }
+        var broker = Broker(queueList: [queue("jobs"), target])
+        var settings: [String: JSONValue] = ["dead-letter-exchange": "", "dead-letter-routing-key": "dead"]
+        let prediction = try await broker.predicts(.setPolicy(policy(settings)))
+        #expect(prediction.contains("Messages expire after 1 second in the dead-letter queue dead."))
+        #expect(prediction.contains("the dead-letter queue dead beyond a limit of 5 messages."))
+
+        settings.merge(["dead-letter-strategy": "at-least-once", "overflow": "reject-publish"]) { $1 }
+        broker.queueList[0].type = .quorum
+        broker.queueList[0].messages = 70
+        broker.policyList = [policy(settings.merging(["dead-letter-routing-key": "typo"]) { $1 })]
+        #expect(try await broker.predicts(.setPolicy(policy(settings))).hasPrefix("A length limit drops 45 messages"))
     }
 
     /// Measured on 4.3.6: findings/policy-lifts-stream-retention.sh.
@@ -278,16 +294,21 @@ struct SideEffectTests {
     @Test("a policy says what it drops, what expires, and which policy it replaces")
     func policies() async throws {
         var broker = Broker(queueList: [queue("jobs") { $0.messageBytesReady = 2_000 }, queue("other")])
+        let limit = "Messages will be dropped from the head of jobs beyond a limit of "
         let said: [([String: JSONValue], [String])] = [
-            (["max-length": 20, "overflow": "drop-head"], []),
-            (["max-length": 5], ["A length limit drops 15 messages from the head of jobs."]),
-            (["max-length-bytes": 500], ["A length limit drops about 15 messages from the head of jobs."]),
+            (["max-length": 20, "overflow": "drop-head"], [limit + "20 messages."]),
+            (["max-length": 5], ["A length limit drops 15 messages from the head of jobs.", limit + "5 messages."]),
+            (
+                ["max-length-bytes": 500],
+                ["A length limit drops about 15 messages from the head of jobs.", limit + "500 bytes."]
+            ),
             (["message-ttl": 60_000], ["Messages expire after 1 minute in jobs."]),
             (["expires": 60_000], ["Queues are deleted with their messages after 1 minute without use: jobs."]),
             (
                 ["max-length": 5, "dead-letter-exchange": "missing"],
                 [
                     "A length limit drops 15 messages from the head of jobs.",
+                    limit + "5 messages.",
                     "New audit finding for queue jobs: Rejected and surplus messages are dropped: the exchange missing does not exist.",
                 ]
             ),

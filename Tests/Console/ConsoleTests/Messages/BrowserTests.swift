@@ -328,7 +328,9 @@ struct BrowserTests {
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
         _ = await state.read(switching, queue)
-        #expect(state.prose.contains("will be saved to a copy, about 23M: \(state.newCopiesDirectory ?? "")/invoices-"))
+        #expect(
+            state.prose.contains(
+                "will be saved to a copy, about 23M plus their headers: \(state.newCopiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
         let mutation = try #require(effects.performed)
         let order = try #require(effects.order)
