@@ -103,6 +103,9 @@ struct QueuesCommand: Subcommand {
                     throw EndpointError.notFound("vhost '\(ids[0].vhost)'")
                 }
                 if vhost.isClosed { throw EndpointError.forbidden("vhost '\(vhost.name)'", tagNeeded: nil) }
+                for id in ids where deadLetterQueue && ids.contains(QueueID(vhost: id.vhost, name: id.name + ".dlq")) {
+                    throw Failure("--dead-letter-queue already declares \(id.name).dlq; leave out that name", .usage)
+                }
                 let broker = try await endpoint.capabilities()
                 do {
                     return try ids.map { try NewQueue(options(for: $0), among: vhosts, on: broker).order }
@@ -136,7 +139,8 @@ struct QueuesCommand: Subcommand {
             usage: "warren queues purge [<options>] <address> <queue> ...",
             discussion: """
                 It takes exact names in one vhost, never a filter. It says what each purge deletes and asks first. If one of \
-                the queues does not exist or cannot be purged, none is purged.
+                the queues does not exist or cannot be purged, none is purged. Only an administrator's permissions can be \
+                checked beforehand.
                 """)
         static let helpPage = HelpPage(
             examples: [
@@ -189,6 +193,10 @@ struct QueuesCommand: Subcommand {
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
                 let plans = try await changes.plan(makeOrders(queues, endpoint, target))
                 let shownPlans = plans.filter { dryRun || asksAlways || !$0.radius.isHarmless }
+                // A harmless plan needs no question, but may still have a weakness to point out.
+                for plan in plans where !shownPlans.contains(where: { $0.order == plan.order }) {
+                    for sentence in plan.radius.sideEffectSentences { Main.warn(sentence) }
+                }
                 if dryRun || yes { shownPlans.forEach(changes.show) } else { try await confirm(shownPlans, changes) }
                 if dryRun { return Main.warn("this was a dry run, so nothing was changed") }
                 try await changes.carryOut(plans, risk: "a copy may have messages that are still in their queue")

@@ -59,7 +59,7 @@ struct ShellChanges: Sendable {
             throw Failure("nothing was changed", firstError.changeStatus)
         }
         try executor.checkRoom(for: plans.map(\.radius))
-        if isDryRun, plans.contains(where: \.radius.arePermissionsUnknown) {
+        if isDryRun || plans.count > 1, plans.contains(where: \.radius.arePermissionsUnknown) {
             Main.warn("the permissions of this user cannot be read, so the broker may still refuse the change")
         }
         return plans
@@ -119,6 +119,9 @@ struct ShellChanges: Sendable {
             throw Failure(unfinished, error.changeStatus)
         case .success(let result):
             Main.standardOutput(report.text.visible)
+            if case .moved = result, Task.isCancelled {
+                Main.warn("\(order.title) was interrupted, so messages may be left in the queue")
+            }
             if case .moved(let tally, _) = result, report.rating != .success {
                 throw Failure(unfinished, tally.failureStatus)
             }

@@ -36,6 +36,9 @@ extension MessageMover: QueuePurging {
         return try result.get()
     }
 
+    /// Asks the management API for the listeners, unless the user has given an address.
+    package func requireAddress() async throws(EndpointError) { _ = try await addresses() }
+
     /// Nil after any error, because the management API can purge the queue instead.
     private func provenChannel(in vhost: String, at endpoint: any Inspecting) async -> (
         connection: ClientConnection, channel: ClientChannel

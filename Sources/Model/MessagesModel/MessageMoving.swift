@@ -282,6 +282,8 @@ package protocol QueuePurging: Sendable {
     /// been purged, for example because no AMQP address is proven to lead to that broker.
     /// - Throws: If the purge was sent but not answered. It must not be repeated, because new messages may have arrived.
     func purge(_ queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int?
+    /// Throws if no AMQP address is known. It opens no connection.
+    func requireAddress() async throws(EndpointError)
 }
 
 extension QueueInfo {

@@ -1,5 +1,6 @@
 package import Foundation
 package import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenMonitor
 
 /// Plans changes and carries them out. Every key and command that changes a queue, a message or a definition calls it.
@@ -44,6 +45,7 @@ package struct Executor: Sendable {
     package func plan(_ order: ChangeOrder) async throws(EndpointError) -> BlastRadius {
         try await checkReadiness(for: order)
         var radius = try await order.readConsequences(clients.endpoint).get()
+        if order.usesAMQP, order.kind != .other { try await (clients.mover as? any QueuePurging)?.requireAddress() }
         radius.arePermissionsUnknown = try await !checkPermissions(for: order)
         return radius
     }

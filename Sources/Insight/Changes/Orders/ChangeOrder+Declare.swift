@@ -58,7 +58,12 @@ extension NewQueue {
                 do throws(EndpointError) {
                     try await clients.endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: settings)
                 } catch let error where error.isRefusal && queue != missing[0].id {
-                    throw .refused("\(queue.name) after \(missing[0].id.name) was created", reason: error.message)
+                    let subject = "\(queue.name) after \(missing[0].id.name) was created"
+                    switch error {
+                    case .forbidden, .unauthorized:
+                        throw .notPermitted(reason: "cannot declare \(subject): \(error.message)")
+                    default: throw .refused(subject, reason: error.message)
+                    }
                 }
             }
             let isPlain = settings.arguments.isEmpty || settings.arguments == ["x-queue-type": "classic"]

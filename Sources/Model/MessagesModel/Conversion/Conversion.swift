@@ -54,8 +54,6 @@ package struct Conversion {
     private static let maxAttempts = 3
     /// How often a queue is checked while Warren waits for its consumers or messages to go.
     private static let pollInterval: Duration = .milliseconds(250)
-    /// The assumed size of one message's properties. Brokers report only the size of bodies, so this is an estimate.
-    private static let propertyBytes = 64
 
     private let plan: ConversionPlan
     /// The order that started the conversion. Each move of messages uses a modified copy of it.
@@ -133,7 +131,7 @@ package struct Conversion {
     /// Checks that the conversion is safe, and declares the temporary queue. Returns the number of ready messages.
     private func begin() async throws(EndpointError) -> Int {
         let ready = try await waitUntilUnused()
-        try await requireRoom(for: ready)
+        try await plan.requireRoom(for: ready, at: endpoint)
         try await requireWayBack(hasMessages: ready > 0)
         try await requirePermissions()
         var settings = plan.temporary
@@ -155,25 +153,6 @@ package struct Conversion {
     }
 
     // MARK: Before the first change
-
-    /// Throws if the `ready` messages would exceed the length limits of the new queue.
-    private func requireRoom(for ready: Int) async throws(EndpointError) {
-        guard let capacity = plan.capacity else { return }
-        let exceedsLength = ready > (capacity.maxLength ?? .max)
-        var exceedsBytes = false
-        if let maxBytes = capacity.maxBytes,
-            let bodyBytes = try await endpoint.listedQueue(queue, withStatistics: true).messageBytesReady
-        {
-            // Some queues count a message's properties towards the limit, as well as its body.
-            let overheadBytes = ready * capacity.size(body: 0, properties: Self.propertyBytes)
-            exceedsBytes = Double(bodyBytes) + Double(overheadBytes) > Double(maxBytes)
-        }
-        if exceedsLength || exceedsBytes {
-            throw .conversion(
-                "its \(ready.counting("message")) would not fit into the new queue; consume some, or raise its length limit"
-            )
-        }
-    }
 
     /// Throws unless the messages can be published into the new queue. That always requires write permission for the
     /// default exchange. Unless the user allows readdressing, each message must also return through its original
@@ -270,7 +249,7 @@ package struct Conversion {
             if isOnWayBack { return nil }
             // A client may have declared this queue and filled it. Check that its messages fit, because the policy's
             // length limit would drop the excess.
-            try await requireRoom(for: try await lock.count(queue.name).ready)
+            try await plan.requireRoom(for: try await lock.count(queue.name).ready, at: endpoint)
             try await addPolicy()
             return nil
         }

@@ -82,6 +82,10 @@ package struct ConversionPlan: Sendable {
             var plan: ConversionPlan
             do throws(EndpointError) {
                 plan = try ConversionPlan(ConversionNames(id), in: vhost.topology, policies: vhost.policies, on: broker)
+                if plan.stage == .notBegun, plan.capacity != nil {
+                    let ready = try await endpoint.listedQueue(plan.names.queue, withStatistics: false).messagesReady
+                    try await plan.requireRoom(for: ready ?? 0, at: endpoint)
+                }
             } catch {
                 plans.append(.failure(error))
                 continue
@@ -91,6 +95,28 @@ package struct ConversionPlan: Sendable {
             plans.append(.success(plan))
         }
         return plans
+    }
+
+    /// The assumed size of one message's properties. Brokers report only the size of bodies, so this is an estimate.
+    private static let propertyBytes = 64
+
+    /// Throws if the `ready` messages would exceed the length limits of the new queue.
+    func requireRoom(for ready: Int, at endpoint: any Inspecting) async throws(EndpointError) {
+        guard let capacity else { return }
+        let exceedsLength = ready > (capacity.maxLength ?? .max)
+        var exceedsBytes = false
+        if let maxBytes = capacity.maxBytes,
+            let bodyBytes = try await endpoint.listedQueue(names.queue, withStatistics: true).messageBytesReady
+        {
+            // Some queues count a message's properties towards the limit, as well as its body.
+            let overheadBytes = Double(ready) * Double(capacity.size(body: 0, properties: Self.propertyBytes))
+            exceedsBytes = Double(bodyBytes) + overheadBytes > Double(maxBytes)
+        }
+        if exceedsLength || exceedsBytes {
+            throw .conversion(
+                "its \(ready.counting("message")) would not fit into the new queue; consume some, or raise its length limit"
+            )
+        }
     }
 
     /// Warns that messages from exchanges that also feed other queues will come back through the default exchange.
