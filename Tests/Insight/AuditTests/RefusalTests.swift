@@ -46,6 +46,19 @@ struct RefusalTests {
         #expect(AuditReport(snapshot).grade == grade)
     }
 
+    @Test("messages that keep leaving without an ack cost the A, but a purge or late acks do not")
+    func discards() throws {
+        func count(acked: [Int], depth: [Int]) -> Int? {
+            KeptCounters(figures: ["publish": [50, 40, 30, 20, 10, 0], "ack": acked, "messages": depth]).discards
+        }
+        #expect(count(acked: [], depth: []) == 50)
+        #expect(count(acked: [], depth: [0, 40, 30, 20, 10, 0]) == nil)
+        #expect(count(acked: [41, 38, 25, 20, 2, 0], depth: []) == nil)
+        var snapshot = try snapshot(product: "Bunny")
+        snapshot.losses.discards = [snapshot.queues[0].id: 50]
+        #expect(AuditReport(snapshot).grade == .c)
+    }
+
     /// Measured on 3.10, 3.13 and 4.3: findings/commit-succeeds-on-full-quorum-queue.sh.
     @Test("transactions are unsafe beside a limited quorum queue, but not beside a classic one")
     func transactions() throws {

@@ -20,7 +20,7 @@ struct TwinTests {
         #expect(
             Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
                 .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted, .retryOutlivesMessage,
-                .commitHidesRefusal,
+                .commitHidesRefusal, .messagesDiscarded,
             ])
     }
 

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// What the broker's counters say about messages that are being refused or returned. "Recent" means the last ten minutes
+/// What the broker's counters say about messages that are being refused, returned or discarded. "Recent" means the last ten minutes
 /// where the broker keeps samples, and otherwise the life of the channel.
 struct RecentLosses: Sendable {
     /// The share of its limit from which a queue counts as full. A consumer may just have taken some messages, and a
@@ -11,9 +11,13 @@ struct RecentLosses: Sendable {
     private static let queuesPerRequest = 12
     /// The most requests for the samples of one kind of object. The other objects are judged by their totals.
     private static let maxRequests = 20
+    /// The statistics of more queues than this cost too much to be searched for discards.
+    private static let maxMeasuredQueues = 2_000
 
     /// The queues that are at their length limit, or were recently.
     var fullQueues: Set<QueueID> = []
+    /// How many messages have recently left each queue with neither an ack nor a dead-letter exchange.
+    var discards: [QueueID: Int] = [:]
     /// Whether the counters were read. They are not for a file, nor for the prediction of a change.
     var isMeasured = false
     /// The names of the channels that have recently had nacks.
@@ -32,7 +36,7 @@ struct RecentLosses: Sendable {
         var losses = RecentLosses(isMeasured: true)
         let samples = snapshot.broker.has(.keptCounters) ? endpoint as? any Surveying : nil
         await losses.findRefusedChannels(among: snapshot.channels, samples)
-        try await losses.findFullQueues(in: snapshot, vhost: vhost, at: endpoint, samples)
+        try await losses.measureQueues(of: snapshot, vhost: vhost, at: endpoint, samples)
         let returning = snapshot.channels.filter { ($0.messageStats?.returnUnroutable?.value ?? 0) > 0 }
         for (index, channel) in returning.enumerated() {
             // Without its samples, as when it has just closed, all of a channel's returns count.
@@ -83,18 +87,56 @@ struct RecentLosses: Sendable {
         }
     }
 
-    private mutating func findFullQueues(
-        in snapshot: BrokerSnapshot, vhost: String?, at endpoint: any Inspecting, _ samples: (any Surveying)?
+    private mutating func measureQueues(
+        of snapshot: BrokerSnapshot, vhost: String?, at endpoint: any Inspecting, _ samples: (any Surveying)?
     ) async throws(EndpointError) {
         let policies = PolicyIndex(snapshot.policies, on: snapshot.broker)
         var limits: [QueueID: QueueRules] = [:]
+        var unprotected: Set<QueueID> = []
         for queue in snapshot.queues {
             let rules = QueueRules(policies.applied(to: queue), on: snapshot.broker.traits)
             if rules.limitsLength, rules.refusesWhenFull { limits[queue.id] = rules }
+            if rules.deadLetterExchange == nil, rules.type != .stream { unprotected.insert(queue.id) }
         }
-        guard !limits.isEmpty else { return }
+        let seeksDiscards = samples != nil && snapshot.queues.count <= Self.maxMeasuredQueues
+        guard seeksDiscards || !limits.isEmpty else { return }
         // The list without statistics has the newer depths, and the one with statistics has the bytes and the counters.
-        let measured = try await endpoint.everyQueue(vhost: vhost, withStatistics: true).filter { limits[$0.id] != nil }
+        let measured = try await endpoint.everyQueue(vhost: vhost, withStatistics: true)
+        try await findFullQueues(among: measured.filter { limits[$0.id] != nil }, limits, in: snapshot, samples)
+        // The counters include only the consumers on channels of AMQP 0-9-1.
+        let counted = Dictionary(
+            grouping: (snapshot.consumers ?? []).filter { $0.channelDetails?.number != nil }, by: \.queue)
+        let suspects = measured.filter { queue in
+            unprotected.contains(queue.id) && !fullQueues.contains(queue.id) && Self.lacksMessages(queue)
+                && counted[queue.id, default: []].count >= queue.consumers ?? 0
+        }
+        for (queue, past) in try await Self.pasts(of: suspects.map(\.id), samples) {
+            discards[queue.id] = past.discards
+        }
+    }
+
+    /// Whether more was published to a queue than it has kept or had acknowledged. A polled queue is left out, because
+    /// task frameworks that poll publish a copy of each message that they reject.
+    private static func lacksMessages(_ queue: QueueInfo) -> Bool {
+        guard let stats = queue.messageStats, (stats.get?.value ?? 0) == 0 || queue.consumers != 0 else { return false }
+        let accounted = [queue.messages, stats.ack?.value, stats.deliverNoAck?.value, stats.getNoAck?.value]
+        return stats.publish?.value ?? 0 > accounted.reduce(0) { $0 &+ ($1 ?? 0) }
+    }
+
+    private static func pasts(of ids: [QueueID], _ samples: (any Surveying)?) async throws(EndpointError) -> [(
+        queue: QueueInfo, past: KeptCounters
+    )] {
+        var pasts: [(queue: QueueInfo, past: KeptCounters)] = []
+        for start in stride(from: 0, to: ids.count, by: queuesPerRequest).prefix(maxRequests) {
+            pasts += try await samples?.queuesWithPast(Array(ids.dropFirst(start).prefix(queuesPerRequest))) ?? []
+        }
+        return pasts
+    }
+
+    private mutating func findFullQueues(
+        among measured: [QueueInfo], _ limits: [QueueID: QueueRules], in snapshot: BrokerSnapshot,
+        _ samples: (any Surveying)?
+    ) async throws(EndpointError) {
         for queue in snapshot.queues + measured where limits[queue.id].map({ Self.isFull(queue, $0) }) == true {
             fullQueues.insert(queue.id)
         }
@@ -103,13 +145,9 @@ struct RecentLosses: Sendable {
         let linked = Set((snapshot.consumers ?? []).filter(\.isLink).compactMap(\.queue))
         let suspects = measured.filter { !fullQueues.contains($0.id) && Self.mayHaveRefused($0, limits[$0.id]) }.map(
             \.id)
-        let sampled = suspects.filter { !linked.contains($0) }.prefix(Self.maxRequests * Self.queuesPerRequest)
-        for start in stride(from: 0, to: sampled.count, by: Self.queuesPerRequest) {
-            let answers = try await samples?.queuesWithPast(
-                Array(sampled.dropFirst(start).prefix(Self.queuesPerRequest)))
-            for (queue, past) in answers ?? [] where limits[queue.id].map({ Self.wasFull(past, $0) }) == true {
-                fullQueues.insert(queue.id)
-            }
+        for (queue, past) in try await Self.pasts(of: suspects.filter { !linked.contains($0) }, samples)
+        where limits[queue.id].map({ Self.wasFull(past, $0) }) == true {
+            fullQueues.insert(queue.id)
         }
         // Nacks that no full queue explains must come from one of the suspects.
         let vhostsWithNacks = snapshot.channels.filter { refusedChannels.contains($0.name) }.compactMap(\.vhost)
@@ -150,6 +188,19 @@ struct RecentLosses: Sendable {
 }
 
 extension KeptCounters {
+    /// How many published messages were neither kept nor acknowledged; nil unless that has happened again and again.
+    var discards: Int? {
+        let published = steps(of: "publish")
+        var missing = published
+        for name in ["messages", "ack", "deliver_no_ack", "get_no_ack"] {
+            for (index, step) in zip(missing.indices, steps(of: name)) { missing[index] -= step }
+        }
+        let total = missing.reduce(0, +)
+        // The largest step may be a purge. The figures are sampled at different moments, which matters at both ends.
+        let slack = (missing.max() ?? 0) + 2 * (published.max() ?? 0)
+        return total > max(0, slack) ? Int(exactly: total) : nil
+    }
+
     /// The change of a figure between each two samples, the newest first.
     fileprivate func steps(of name: String) -> [Double] {
         let values = (figures[name] ?? []).map(Double.init)

@@ -31,6 +31,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case deadLetterAtMostOnce = "dead-letter-at-most-once"
 
     // From the queue to the consumer.
+    case messagesDiscarded = "messages-discarded"
     case autoAck = "auto-ack"
     case noPrefetch = "no-prefetch"
 
@@ -72,6 +73,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .deadLetterCycle: "Dead letters loop back to their queue with no rejection."
         case .deadLetterUnsafe: "Dead letters go to a queue that is less safe than the source."
         case .deadLetterAtMostOnce: "A quorum queue dead-letters without waiting for a confirm."
+        case .messagesDiscarded: "Messages keep leaving a queue without an ack or a dead-letter exchange."
         case .autoAck: "A consumer uses automatic acks."
         case .noPrefetch: "A consumer has no prefetch."
         case .shovelWithoutTarget: "A shovel's messages reach no queue."
@@ -100,7 +102,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
             .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
             .backlogDeleted:
             .durability
-        case .autoAck: .acks
+        case .autoAck, .messagesDiscarded: .acks
         case .noPrefetch: .prefetch
         case .queueDown, .singleCopy: .cluster
         case .deliveryLimit, .retryOutlivesMessage, .deadLetterAtMostOnce, .oneMember, .majorityAtRisk,

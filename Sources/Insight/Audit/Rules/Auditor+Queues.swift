@@ -75,6 +75,20 @@ extension Auditor {
         ].compactMap { $0 }
     }
 
+    /// A finding if the counters show a loss. It is only a note if the queue's own settings ask for one.
+    func discardFindings(for queue: AuditedQueue) -> [Finding] {
+        guard let count = snapshot.losses.discards[queue.id], !queue.isTemporary, !collectsLog(queue) else { return [] }
+        let isIntended = queue.messageTTL != nil || queue.dropsHead
+        return [
+            finding(
+                .messagesDiscarded, isIntended ? .note : .warning, queue,
+                loss:
+                    "In the last ten minutes, about \(count.counting("message")) left it without an ack: rejected, expired or dropped.",
+                remedy: deadLetterPolicyAdvice(of: queue) ?? "Add a dead-letter exchange, unless they are not needed.",
+                changes: isIntended ? [] : addingDeadLetters(to: queue))
+        ]
+    }
+
     /// A finding if the queue drops its oldest messages when it is full. `holdsDeadLetters` is whether other queues
     /// dead-letter into it.
     private func dropHeadFinding(for queue: AuditedQueue, holdsDeadLetters: Bool) -> Finding? {

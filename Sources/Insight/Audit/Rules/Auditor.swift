@@ -77,7 +77,7 @@ struct Auditor {
             findingsByQueue[queue.id] =
                 lifetimeFindings(for: queue) + limitFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
                 + retryFindings(for: queue) + refusalFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
-                + replicaFindings(for: queue)
+                + discardFindings(for: queue) + replicaFindings(for: queue)
         }
         var allFindings = publisherFindings + exchangeFindings + leaderFindings + forwarderFindings
         for queue in queues {
