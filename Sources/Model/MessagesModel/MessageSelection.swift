@@ -1,4 +1,5 @@
 import WarrenAMQP
+import WarrenBasics
 
 /// Selects the messages for which every condition holds: the filter of the browser, of a move and of the command line.
 ///
@@ -82,11 +83,10 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// Converts an age such as "90s" or "2h" to seconds.
     private static func parseAge(_ text: Substring) throws(Problem) -> Int {
-        let secondsByUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
-        guard let unitSeconds = text.last.flatMap({ secondsByUnit[$0] }), let number = UInt32(text.dropLast()) else {
+        guard let seconds = Int(secondsIn: text) else {
             throw Problem(text: "the age must be a number with s, m, h or d, such as age>2h")
         }
-        return Int(number) * unitSeconds
+        return seconds
     }
 
     /// Whether all conditions hold. An age counts up to the time at which the message was read.

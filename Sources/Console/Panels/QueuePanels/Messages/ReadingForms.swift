@@ -54,13 +54,12 @@ extension StreamStart {
     init?(_ text: String, utcOffset: Duration) {
         // ISO 8601 separates the date from the time with a "T" instead of a space.
         let text = text.split(separator: " ").joined(separator: "T")
-        let secondsPerUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
         if let namedStart = ["first": StreamStart.first, "last": .last, "next": .next][text] {
             self = namedStart
         } else if let offset = Int(text), offset >= 0 {
             self = .offset(offset)
-        } else if let unit = text.last.flatMap({ secondsPerUnit[$0] }), let count = UInt32(text.dropLast()) {
-            self = .ago(Int(count) * unit)
+        } else if let seconds = Int(secondsIn: text) {
+            self = .ago(seconds)
         } else {
             // Fill in the missing end of the 20-character ISO 8601 form: "2026-03-14T09:30" gains ":00Z".
             let timestamp = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
