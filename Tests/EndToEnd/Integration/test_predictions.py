@@ -26,6 +26,7 @@ HOUR_MS, BODY_BYTES = 3_600_000, 1_000
 BATCH, REPORT_SECONDS = 50, 5.5
 # A full quorum queue tells its channels asynchronously, so it takes an uncertain number of messages beyond its limit.
 MAX_OVERSHOOT = 3
+MESSAGES_PER_SEGMENT = 3
 SIDES = ["work", "twin"]
 OPERATOR_KEYS = {"max-length", "max-length-bytes", "message-ttl", "delivery-limit", "overflow"}
 
@@ -37,7 +38,7 @@ CONDITIONS = {
     "change": RETENTION,
     "publish": f"{LENGTH}|{RETENTION}|expire after 0",
     "requeue": "dropped from the head|delivery fails more than 0|expire after 0",
-    "fail": "delivery fails more than [012] |dropped from the head",
+    "fail": "delivery fails more than [012] |dropped from the head|expire after 0",
     "reject": "Rejected messages are dropped"}
 
 
@@ -188,7 +189,9 @@ class Run:
         self.gone[step] = [self.sent[side] - counts[vhost, side] - counts[vhost, f"{side}.dead"] for side in SIDES]
 
     def differs_by_overshoot(self, difference):
-        """Whether both queues have only refused messages, and about equally many."""
+        """Whether both queues have only refused messages, and about equally many, or two full streams differ by one segment."""
+        if self.case.kind == "stream":
+            return self.gone["publish"][1] > 0 and 0 < difference <= MESSAGES_PER_SEGMENT
         lost = self.gone["publish"][0] - self.gone["change"][0]
         return self.case.kind == "quorum" and self.refused["twin"] and lost == self.refused["work"] and 0 < difference <= MAX_OVERSHOOT
 

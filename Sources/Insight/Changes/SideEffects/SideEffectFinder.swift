@@ -433,7 +433,12 @@ struct SideEffectFinder {
     private mutating func compareLosses(of queue: QueueInfo, from old: QueueRules, to new: QueueRules) throws(Part) {
         let before = LossCondition.all(of: old, keepsDeadLetters: try keepsDeadLetters(of: queue.id, old))
         let after = LossCondition.all(of: new, keepsDeadLetters: try keepsDeadLetters(of: queue.id, new))
-        for condition in after where !before.contains(where: { $0.covers(condition) }) {
+        // A queue that has passed its messages on after a TTL may only now reach its length limit.
+        let fillsSooner = before.contains {
+            $0.kind == .deadLettersAfterMilliseconds && $0.threshold < new.messageTTL ?? .max
+        }
+        for condition in after where fillsSooner || !before.contains(where: { $0.covers(condition) }) {
+            if fillsSooner, condition.kind == .deadLettersAfterMilliseconds { continue }
             // The broker does not report a stream's size or age, so only the upper bound of its loss is known.
             let count = queue.type == .stream ? try topology.queueWithStatistics(queue.id)?.messages : nil
             if queue.type == .stream, count ?? .max > BlastRadius.typedNameLimit { effects.mayLoseMany = true }
@@ -472,7 +477,7 @@ struct SideEffectFinder {
     }
 
     /// Records what becomes of the dead letters that a queue keeps until their target confirms them. They take the new
-    /// route, or are deleted if at-least-once dead-lettering ends.
+    /// route, or are deleted if at-least-once dead-lettering ends. Warren's broker tries the new route even then.
     private mutating func followWaitingDeadLetters(of id: QueueID, from old: QueueRules, to new: QueueRules)
         throws(Part)
     {
@@ -481,12 +486,13 @@ struct SideEffectFinder {
         guard let queue = try topology.queueWithStatistics(id) else { return }
         // The total is more recent than its parts.
         let waiting = queue.heldBack - min(queue.heldBack, max(0, queue.messagesDelayed ?? 0))
-        if new.keepsDeadLetters, let exchange = new.deadLetterExchange {
+        let areDeleted = try topology.broker().has(.dropsWaitingDeadLetters) && !new.keepsDeadLetters
+        if !areDeleted, try keepsDeadLetters(of: id, new), let exchange = new.deadLetterExchange {
             let target = ObjectID(vhost: id.vhost, name: exchange)
             if waiting > 0 {
                 batches.append(Batch(exchange: target, key: new.deadLetterKey, count: waiting, origins: [id]))
             }
-        } else if try topology.broker().has(.dropsWaitingDeadLetters) {
+        } else {
             if queue.messages == nil { effects.mayLoseMany = true }
             if waiting > 0 { effects.deletedDeadLetters[id] = waiting }
         }

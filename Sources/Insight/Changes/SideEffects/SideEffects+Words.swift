@@ -140,7 +140,7 @@ extension SideEffects.Warning {
         case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
         case .newLoss(let condition): condition.sentence(about: names)
         case .atLeastOnceEnds:
-            "At-least-once dead-lettering ends in \(names). Waiting dead letters are deleted, and new ones are lost if their target does not take them."
+            "At-least-once dead-lettering ends in \(names). Waiting dead letters may be deleted, and new ones are lost if their target does not take them."
         case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
         case .appliesToQuorumQueues:
             "Without ha-mode, the policy's other settings also apply to these quorum queues: \(names)."

@@ -86,7 +86,7 @@ extension BrokerTrait {
 
     /// When at-least-once dead-lettering ends for any reason, the dead letters that wait are deleted.
     /// - Source: findings/unrelated-policy-deletes-dead-letters.sh
-    package static let dropsWaitingDeadLetters = BrokerTrait(rabbitMQ: .all, warren: .all, other: .all)
+    package static let dropsWaitingDeadLetters = BrokerTrait(rabbitMQ: .all, other: .all)
 
     /// A commit succeeds although a full quorum queue has refused its messages.
     /// - Source: findings/commit-succeeds-on-full-quorum-queue.sh
