@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// The recent history of metrics, which RabbitMQ and LavinMQ keep as samples.
 extension RemoteEndpoint: HistoryKeeping {
-    /// Reads the broker's samples for a chart, oldest first. They cover the last hour for the overview and for a
+    /// Reads the broker's samples for a chart, oldest first. They cover the last day for the overview, an hour for a
     /// queue's one-hour chart, and the last minute otherwise.
     /// - Throws: `notFound` if the object does not exist.
     package func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample] {
@@ -15,24 +15,34 @@ extension RemoteEndpoint: HistoryKeeping {
             case .channel(let name): ("/api/channels/\(name.percentEncoded)", ["msg_rates"])
             case .node(let name): ("/api/nodes/\(name.percentEncoded)", ["node_stats"])
             }
-        // Reads the last `span` seconds, with one sample every `step` seconds.
-        func read(span: Int, step: Int) async throws(EndpointError) -> [KeptSample] {
+        var samples: [KeptSample] = []
+        var brokerTime: Double?
+        for (span, step) in subject.resolutions {
             let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
-            return KeptSample.all(
-                in: try await get("\(path)?\(query)", "the history", tag: "management"), span: span, step: step)
+            let answer: JSONValue = try await get("\(path)?\(query)", "the history", tag: "management")
+            // The newest sample of a coarse series is up to one step old. The finest series has the time.
+            let newestTime = KeptSample.newestTime(in: answer)
+            brokerTime = brokerTime ?? newestTime
+            let delay = min(max((brokerTime ?? 0) - (newestTime ?? 0), -Double(step)), Double(step))
+            let coveredAge = samples.first?.age
+            let older = KeptSample.all(in: answer, span: span, step: step)
+                .map { KeptSample(age: $0.age + .seconds(delay), figures: $0.figures) }
+                .filter { sample in coveredAge.map { sample.age > $0 } ?? true }
+            samples = older + samples
         }
-        let isQueueHourChart = if case .queueHour = subject { true } else { false }
-        let needsWholeHour = subject == .overview || isQueueHourChart
-        guard needsWholeHour else {
-            return try await read(span: KeptSample.minuteSpan, step: 5)
+        return samples
+    }
+}
+
+extension ChartSubject {
+    /// The seconds to request and the seconds between their samples, the finest first. These follow RabbitMQ's default
+    /// retention (https://www.rabbitmq.com/docs/management#sample-retention). A reply has only one resolution.
+    fileprivate var resolutions: [(span: Int, step: Int)] {
+        switch self {
+        case .overview: [(600, 5), (3_600, 60), (86_400, 1_800)]
+        case .queueHour: [(600, 5), (3_600, 60)]
+        default: [(KeptSample.minuteSpan, 5)]
         }
-        // By default RabbitMQ keeps a sample every 5 s for ten minutes, and one a minute for an hour
-        // (https://www.rabbitmq.com/docs/management#sample-retention). Even for a span of 605 s, RabbitMQ 4.3 uses
-        // only the one-minute samples. So request the last ten minutes separately, and join the two results.
-        let recentSamples = try await read(span: 600, step: 5)
-        let hourSamples = try await read(span: 3_600, step: 60)
-        let oldestRecentAge = recentSamples.first?.age ?? .zero
-        return hourSamples.filter { $0.age > oldestRecentAge } + recentSamples
     }
 }
 
@@ -73,6 +83,13 @@ extension KeptSample {
         return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map { stepsAgo, figures in
             KeptSample(age: .seconds(stepsAgo * step), figures: figures)
         }
+    }
+
+    /// The time that ``all(in:span:step:)`` counts as now, in seconds on the broker's clock.
+    fileprivate static func newestTime(in answer: JSONValue) -> Double? {
+        let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
+        let details = Figure.allCases.flatMap { figure in parts.map { $0[figure.rawValue + "_details"] } }
+        return details.compactMap { timedSamples(in: $0).first?.time }.min()
     }
 
     /// Drops the samples from before the first one in which any figure was above zero.

@@ -37,7 +37,7 @@ extension ConsoleState {
             showsAllColumns.toggle()
             status = .note(showsAllColumns ? "showing all columns; ←→ to scroll" : "showing only the main columns")
         case .chooseColumns: dialog = ColumnMenu(self)
-        case .chartSpan: chosenSpan = chartSpan.next
+        case .chartSpan: chosenSpan = chartSpan == .hour && panel != .overview ? .minute : chartSpan.next
         case .follow: toggleFollowing()
         case .pickVhost: dialog = ChoiceMenu.vhosts(self)
         case .allVhosts: return pick(vhost: nil)

@@ -76,7 +76,8 @@ package struct ConsoleState: PanelContext {
     /// How much time the charts show: the user's choice or, by default, ten minutes if the broker keeps a history and
     /// one minute if it does not.
     package var chartSpan: ChartSpan {
-        chosenSpan ?? (monitor.capabilities?.keepsHistory == true ? .tenMinutes : .minute)
+        if chosenSpan == .day, panel != .overview { return .hour }
+        return chosenSpan ?? (monitor.capabilities?.keepsHistory == true ? .tenMinutes : .minute)
     }
     /// Nil until the user has chosen a span.
     var chosenSpan: ChartSpan?

@@ -3,12 +3,15 @@ package enum ChartSpan: String, CaseIterable, Sendable {
     case minute = "1m"
     case tenMinutes = "10m"
     case hour = "1h"
+    /// Only the totals of a broker are kept for this long.
+    case day = "24h"
 
     package var length: Duration {
         switch self {
         case .minute: .seconds(60)
         case .tenMinutes: .seconds(600)
         case .hour: .seconds(3_600)
+        case .day: .seconds(86_400)
         }
     }
 
@@ -17,7 +20,8 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         switch self {
         case .minute: .tenMinutes
         case .tenMinutes: .hour
-        case .hour: .minute
+        case .hour: .day
+        case .day: .minute
         }
     }
 }

@@ -112,5 +112,5 @@ extension Action {
 extension Action {
     package static let chartSpan = Action(
         name: "span", defaultKeys: ["t"], label: "span",
-        description: "show 1 minute, 10 minutes or 1 hour in the charts", group: .view, footerRank: 6)
+        description: "show 1m, 10m, 1h or (totals only) 24h in the charts", group: .view, footerRank: 6)
 }

@@ -7,7 +7,7 @@ package protocol HistoryKeeping: Sendable {
 
 /// The object whose statistics a chart shows.
 package enum ChartSubject: Hashable, Sendable {
-    /// The whole broker.
+    /// The whole broker, with charts of the last day.
     case overview
     case queue(QueueID)
     case exchange(ObjectID)
@@ -17,8 +17,7 @@ package enum ChartSubject: Hashable, Sendable {
     case channel(String)
     /// A node, by its name.
     case node(String)
-    /// A queue, with charts of the last hour instead of the last minute. The only other subject that covers an hour is
-    /// `overview`.
+    /// A queue, with charts of the last hour instead of the last minute.
     case queueHour(QueueID)
 
     /// The queue that the charts are about; nil for any other kind of object.

@@ -3,7 +3,7 @@ import WarrenManagementModel
 package import WarrenMonitor
 import WarrenPanelKit
 
-/// The broker's totals over the last hour, for the charts of the overview.
+/// The broker's totals over the last day, for the charts of the overview.
 package struct TrafficLog: Sendable {
 
     private(set) var points: [OverviewPoint] = []
@@ -36,14 +36,21 @@ package struct TrafficLog: Sendable {
             return sample.time > lastRecordedTime
         }
         points += newSamplesNewestFirst.reversed().map(withZeroRates)
-        if let newestTime = points.last?.time { dropSamples(olderThanAnHourBefore: newestTime) }
+        if let newestTime = points.last?.time { thinOut(at: newestTime) }
     }
 
-    private mutating func dropSamples(olderThanAnHourBefore newestTime: Duration) {
-        let expiredCount = points.prefix { newestTime - $0.time > ChartSpan.hour.length }.count
-        points.removeFirst(expiredCount)
+    /// Keeps one sample a minute beyond the last hour, and none beyond a day.
+    private mutating func thinOut(at now: Duration) {
+        var lastKeptTime: Duration?
+        points = points.filter { point in
+            let age = now - point.time
+            guard age > ChartSpan.hour.length else { return true }
+            let isApart = lastKeptTime.map { point.time - $0 >= ChartSpan.minute.length } ?? true
+            guard age <= ChartSpan.day.length, isApart else { return false }
+            lastKeptTime = point.time
+            return true
+        }
     }
-
 }
 
 extension PanelContext {
