@@ -107,7 +107,7 @@ let insight: [Target] = [
         ],
         flags: small),
     module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
-    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small + hot),
+    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Pattern", "Topology"], flags: small + hot),
     module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
 ]
 
@@ -142,7 +142,7 @@ let client: [Target] = [
     module(
         "Client/AMQPClient", ["AMQP", "Proxy", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"],
         flags: hot),
-    module("Client/Config", ["Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
+    module("Client/Config", ["Basics", "Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
     module("Client/Proxy", []),
 ]
 
@@ -227,7 +227,7 @@ let tests: [Target] = [
             "AMQP", "AMQPClient", "AMQPServer", "Audit", "DrillModel", "Engine", "LocalCluster", "ManagementClient",
             "ManagementModel", "TestSupport",
         ]),
-    test("Insight/DiagnosisTests", ["Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
+    test("Insight/DiagnosisTests", ["Basics", "Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
     test(
         "Insight/MonitorTests",
         [

@@ -1,3 +1,5 @@
+package import WarrenBasics
+
 /// Seconds on the caller's clock, which may start at any fixed moment.
 package typealias Seconds = Double
 
@@ -37,14 +39,18 @@ package struct Diagnosis: Sendable {
     var findsCauses = true
     private var observations = Observations()
     private var symptoms = SymptomMemory()
+    private var changes = ChangeLog()
     private let patience: Seconds
+    private let waitLimits: WaitLimits
     private let wallClock: Seconds
 
     /// - Parameters:
     ///   - patience: How long a consumer may hold a message before that counts as a problem, unless it is known to take
     ///     longer. Most other waiting times are multiples of this.
+    ///   - maxWaits: The limits on the age of messages. The first that matches a queue applies.
     ///   - wallClock: Seconds since 1970 at time 0.
-    package init(patience: Seconds = defaultPatience, wallClock: Seconds = 0) {
+    package init(patience: Seconds = defaultPatience, maxWaits: [MaxWait] = [], wallClock: Seconds = 0) {
+        waitLimits = WaitLimits(maxWaits)
         self.patience = patience
         self.wallClock = wallClock
     }
@@ -58,13 +64,36 @@ package struct Diagnosis: Sendable {
     /// Applies every rule to the readings so far, and updates ``log``, ``requests`` and ``listsInDoubt``.
     package mutating func evaluate(at now: Seconds) {
         let facts = Facts(
-            observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience, now: now,
+            observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience,
+            waitLimits: waitLimits, now: now,
             wallClock: wallClock)
         let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
         symptoms.update(with: detections, facts)
-        log.update(with: Self.withoutExplainedSymptoms(detections, facts), facts)
+        changes.update(facts)
+        let applicable = Self.keepingKinds(detections, facts).filter { !WaitLimitExceeded.replaces($0, facts) }
+        log.update(with: Self.withoutExplainedSymptoms(applicable, facts), changes: changes.confirmed, facts)
         requests = DetailRequest.all(facts)
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
+    }
+
+    /// Some causes are inferred from rates, and show only now and then if the traffic is uneven. While the work keeps
+    /// waiting and nothing else explains that, the problem keeps its kind, with the symptom as its evidence.
+    private static func keepingKinds(_ detections: [Detection], _ facts: Facts) -> [Detection] {
+        let alarms = detections.filter { $0.severity > .info }
+        let explained = Set(alarms.filter { $0.key.kind.rule.explains.contains(.workWaits) }.map(\.key.subject))
+        let continued = alarms.compactMap { symptom -> Detection? in
+            let subject = symptom.key.subject
+            guard symptom.key.kind == .workWaits, !explained.contains(subject) else { return nil }
+            let causes = [Problem.Kind.redeliveryLoop, .unackedGrowth, .slowConsumers].compactMap {
+                facts.problem($0, of: subject)
+            }
+            guard let cause = causes.first(where: { $0.severity > .info }) else { return nil }
+            var detection = symptom
+            detection.key = cause.key
+            return detection
+        }
+        // The first detection of a key counts, and the rule itself may have found a mere note.
+        return continued + detections
     }
 
     /// Drops a general symptom, such as "work waits", if its severity is only `info` or if a more specific problem of

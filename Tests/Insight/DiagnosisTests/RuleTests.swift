@@ -728,9 +728,10 @@ func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
     // A queue is down with its node, old dead letters are no alarm, and each sign of repeated work has a cause.
     // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
+    // `ChangeTests` has a replaced node, and `AgeTests` the wait limit.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
-            .followersLost, .vhostDown, .queueDown, .oldDeadLetters, .workRepeats,
+            .nodeReplaced, .followersLost, .vhostDown, .queueDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
         ])
 }
 

@@ -1,4 +1,5 @@
 import Foundation
+import WarrenBasics
 import WarrenManagementModel
 
 @testable import WarrenDiagnosis
@@ -192,12 +193,13 @@ struct Scene {
 
 /// A diagnosis that looks at a RabbitMQ without samples of its own every ten seconds.
 struct Watch {
-    private(set) var diagnosis = Diagnosis()
+    private(set) var diagnosis: Diagnosis
     private(set) var time = 0
     /// Every alarm that has begun, as in ``alarms``, in order.
     private(set) var raised: [String] = []
 
-    init(version: String = "4.3.6", findsCauses: Bool = true) {
+    init(version: String = "4.3.6", findsCauses: Bool = true, maxWaits: [MaxWait] = []) {
+        diagnosis = Diagnosis(maxWaits: maxWaits)
         diagnosis.findsCauses = findsCauses
         diagnosis.record(.broker(BrokerProfile(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
     }

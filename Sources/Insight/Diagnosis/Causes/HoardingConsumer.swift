@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A consumer without a prefetch limit has taken the backlog, so the others have nothing to do.
+/// A consumer with a high prefetch or none has taken the backlog, so the others have nothing to do.
 struct HoardingConsumer: ProblemRule {
     static let kind = Problem.Kind.hoardingConsumer
     static let layer = Layer.cause
@@ -10,6 +10,7 @@ struct HoardingConsumer: ProblemRule {
 
     let client: Client?
     let held: Int
+    let prefetch: Int?
     let acksPerSecond: Double
     /// The number of the queue's other consumers.
     let others: Int
@@ -20,7 +21,7 @@ struct HoardingConsumer: ProblemRule {
         facts.queues.compactMap { queue in
             guard let hoard = queue.waitingSymptom?.hoard else { return nil }
             return Self(
-                client: hoard.client, held: hoard.held, acksPerSecond: hoard.acksPerSecond,
+                client: hoard.client, held: hoard.held, prefetch: hoard.prefetch, acksPerSecond: hoard.acksPerSecond,
                 others: queue.consumers.count - 1,
                 heldByOthers: hoard.isOfOneConsumer ? queue.latest.unacked - hoard.held : nil
             ).detection(.warning, queue.object, lasted: hoard.seconds, chart: (.unacked, queue.history.map(\.unacked)))
@@ -36,7 +37,8 @@ struct HoardingConsumer: ProblemRule {
         }
         let name = client?.name ?? "one consumer"
         let othersAreIdle = "\(others.counting("other")) \(others == 1 ? "is" : "are") idle"
-        return "\(name) holds \(held.counting("message")) because it has no prefetch limit, while \(othersAreIdle)"
+        let reason = prefetch.map { "its prefetch is \($0.grouped)" } ?? "it has no prefetch limit"
+        return "\(name) holds \(held.counting("message")) because \(reason), while \(othersAreIdle)"
     }
 
     var evidence: [String] {

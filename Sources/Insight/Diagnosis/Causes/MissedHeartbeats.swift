@@ -30,6 +30,20 @@ struct MissedHeartbeats: ProblemRule {
         }
     }
 
+    /// A worker that misses its heartbeats is disconnected for much of the time. Without its connection, a short check
+    /// would call the same trouble a redelivery loop. So it waits for two attempts.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        facts.queues.compactMap { queue in
+            guard let standstill = queue.waitingSymptom?.standstill, queue.record.lastConnection?.heartbeat == nil,
+                standstill.redeliveries(in: queue) > 0, facts.observed.seesAllClients
+            else { return nil }
+            let attemptTime = queue.history.map(\.redelivered).usualPause { $0 > 0 }
+            return Doubt(
+                subject: queue.object, lists: [.connections, .consumers],
+                minSpan: min(2 * (attemptTime + facts.lag), facts.patience - facts.lag))
+        }
+    }
+
     /// Nil unless the queue finishes nothing, and its messages are redelivered at a pace that fits the heartbeat
     /// timeout of its consumer's connection.
     init?(_ queue: QueueFacts) {

@@ -65,7 +65,7 @@ struct SlowConsumers: ProblemRule {
             }
         let growth =
             overflowPerSecond == nil
-            ? "continuously, by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"
+            ? "by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"
         let consumption =
             outPerSecond.map { "\(who) \($0.perSecond) (\(period.asAverage))." }
             ?? "The broker does not report deliveries to its consumers."

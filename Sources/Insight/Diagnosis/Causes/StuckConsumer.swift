@@ -7,7 +7,7 @@ struct StuckConsumer: ProblemRule {
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [
         .workWaits, .slowConsumers, .unackedGrowth, .hoardingConsumer, .queueFull, .messagesExpire, .messagesDisappear,
-        .deadLettersArriving,
+        .deadLettersArriving, .waitLimitExceeded,
     ]
 
     /// The evidence describes at most this many consumers.

@@ -10,9 +10,10 @@ final class Facts {
     private static let clearingTime: Seconds = 15
 
     let observed: Observations
-    /// See ``Diagnosis/init(patience:wallClock:)``.
+    /// See ``Diagnosis/init(patience:maxWaits:wallClock:)``.
     let patience: Seconds
     let periods: Periods
+    let waitLimits: WaitLimits
     let now: Seconds
     let wallClock: Seconds
     /// The general symptoms that earlier evaluations found.
@@ -24,13 +25,14 @@ final class Facts {
 
     init(
         _ observed: Observations, open: [Problem], symptoms: SymptomMemory, findsCauses: Bool, patience: Seconds,
-        now: Seconds, wallClock: Seconds
+        waitLimits: WaitLimits, now: Seconds, wallClock: Seconds
     ) {
         self.observed = observed
         self.symptoms = symptoms
         self.findsCauses = findsCauses
         self.patience = patience
         self.periods = Periods(patience: patience)
+        self.waitLimits = waitLimits
         self.now = now
         self.wallClock = wallClock
         self.open = Dictionary(open.map { ($0.key, $0) }) { $1 }
@@ -158,6 +160,8 @@ final class Facts {
 
     lazy var deadLetterPolicies = PolicyIndex(
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
+
+    lazy var uncounted = UncountedTraffic.all(self)
 
     /// The queues that should be read individually.
     lazy var suspects = DetailRequest.suspects(self)

@@ -1,5 +1,5 @@
 /// The lengths of time over which the rules look at a figure. They scale with the patience (see
-/// ``Diagnosis/init(patience:wallClock:)``). The comments give their values for the default patience of a minute.
+/// ``Diagnosis/init(patience:maxWaits:wallClock:)``). The comments give their values for the default patience of a minute.
 struct Periods {
     /// 30 s: the shortest time that covers several of the broker's samples.
     let recent: Seconds

@@ -79,6 +79,8 @@ final class QueueFacts {
     /// The change of its ready messages per second over the last minute.
     lazy var growth = backlog?.growth ?? ready.rate(over: Backlog.period)
 
+    lazy var age = MessageAge(self)
+
     var isServing: Bool { record.info?.isServing != false }
 
     // MARK: Consumers
@@ -336,6 +338,10 @@ final class QueueFacts {
             return 2 * mostHeld + noise
         }
         guard let discards, discards.window <= countersCompleteFor else { return nil }
+        // The deliveries of a batch may be counted before it shows as held, so the newest samples alone prove nothing.
+        let samples = history.values(from: discards.window)
+        let lastingDiscards = history.values(from: facts.lag).map(\.discarded).min() ?? 0
+        guard lastingDiscards - (samples.first?.discarded ?? 0) > samples.map(\.unacked).max() ?? 0 else { return nil }
         // A requeued message looks discarded until its next delivery. If the queue has had a backlog, such messages may
         // still be waiting, so check that messages have really left the queue.
         let removedWithoutAck = history.map { $0.published - $0.settled - $0.total }
@@ -369,8 +375,10 @@ final class QueueFacts {
     }
 
     /// Says whether the queue drops its oldest or its most urgent messages when it is full.
-    var head: QueueHead {
+    var head: QueueHead { QueueHead(hasPriorities: hasPriorities) }
+
+    var hasPriorities: Bool {
         let usesPriorities = record.info?.messagesByPriority?.keys.contains { $0 != Self.defaultPriority } == true
-        return QueueHead(hasPriorities: rules["max-priority"] != nil || usesPriorities)
+        return rules["max-priority"] != nil || usesPriorities
     }
 }

@@ -90,7 +90,7 @@ extension ProblemRule {
 
 /// A problem as a rule detects it in one evaluation. The log turns successive detections into a ``Problem``.
 struct Detection {
-    let key: Problem.Key
+    var key: Problem.Key
     let severity: Problem.Severity
     let objects: [BrokerObject]
     let cause: any Cause
@@ -109,6 +109,7 @@ extension Problem {
         case nodeDown = "node-down"
         case partition
         case alarm
+        case nodeReplaced = "node-replaced"
         case followersLost = "followers-lost"
         case memoryLow = "memory-low"
         case diskLow = "disk-low"
@@ -138,6 +139,7 @@ extension Problem {
         case slowConsumers = "slow-consumers"
         case blockedDelay = "blocked-delay"
         case deadLettersKeptBack = "dead-letters-kept-back"
+        case waitLimitExceeded = "wait-limit-exceeded"
         case queueFull = "queue-full"
         case messagesExpire = "messages-expire"
         case deadLettersLost = "dead-letters-lost"
@@ -165,6 +167,7 @@ extension Problem {
             case .nodeDown: NodeDown.self
             case .partition: Partition.self
             case .alarm: ResourceAlarm.self
+            case .nodeReplaced: NodeReplaced.self
             case .followersLost: FollowersLost.self
             case .memoryLow: MemoryLow.self
             case .diskLow: DiskLow.self
@@ -194,6 +197,7 @@ extension Problem {
             case .slowConsumers: SlowConsumers.self
             case .blockedDelay: BlockedDelay.self
             case .deadLettersKeptBack: DeadLettersKeptBack.self
+            case .waitLimitExceeded: WaitLimitExceeded.self
             case .queueFull: QueueFull.self
             case .messagesExpire: MessagesExpire.self
             case .deadLettersLost: DeadLettersLost.self
@@ -219,6 +223,18 @@ extension Problem {
 
         /// Whether it is a symptom of a queue that is reported only if no other problem of that queue explains it.
         package var isGeneral: Bool { [.workWaits, .workRepeats, .messagesDisappear].contains(self) }
+
+        /// Whether it keeps messages waiting, and its own text does not give their age.
+        var isAboutWaiting: Bool {
+            [.workWaits, .noConsumer, .slowConsumers, .stuckConsumer, .hoardingConsumer, .noCredit, .blockedDelay]
+                .contains(self)
+        }
+
+        /// Whether it is a loss that depends on routes and policies, so that it cannot predate their change.
+        var followsFromTopology: Bool {
+            [.deadLettersLost, .messagesExpire, .messagesDisappear, .queueFull, .unroutable, .shovelWithoutTarget]
+                .contains(self)
+        }
 
         /// Whether this is a reported state of the broker or a node, rather than something inferred from figures. Such
         /// a problem ends as soon as it is no longer reported.

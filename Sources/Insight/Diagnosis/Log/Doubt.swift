@@ -6,6 +6,8 @@
 struct Doubt {
     let subject: BrokerObject
     let lists: [Source]
+    /// For how long the lists must be read before waiting is pointless. By default, two readings are enough.
+    var minSpan: Seconds = 0
 
     /// Collects the doubts of all rules. A doubt is left out if its problem is already open, or if a list that it needs
     /// cannot be read. There are doubts only shortly after the start, because later there is enough history to decide.
@@ -18,6 +20,6 @@ struct Doubt {
         }
     }
 
-    /// Whether one of its lists has been read only once, so that nothing is known of how it changes.
-    func awaitsSecondReading(_ observed: Observations) -> Bool { lists.contains { observed.readingSpan(of: $0) == 0 } }
+    /// Whether one of its lists has not been read for long enough yet.
+    func awaitsReadings(_ observed: Observations) -> Bool { lists.contains { observed.readingSpan(of: $0) <= minSpan } }
 }

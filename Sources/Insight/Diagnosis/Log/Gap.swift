@@ -52,6 +52,10 @@ package enum Gap: Hashable, Sendable, Codable {
     /// These queues have had messages for as long as they were observed, which is too short to judge their consumers.
     /// `ids` is nil in recordings from before version 0.4.
     case observedBriefly(Queues, ids: [QueueID]?)
+    /// The history of these queues does not show whether their messages are within the user's limit.
+    case waitUnknown([QueueID])
+    /// These patterns of wait limits match no queue.
+    case unusedLimits([String])
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
     case undecided([BrokerObject])
     /// These queues have consumers whose deliveries the broker does not count.
@@ -87,7 +91,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .failed(let source, _), .repeated(let source): Self.essentialLists.contains(source)
         case .overdue(let sources): !Self.essentialLists.isDisjoint(with: sources)
         case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
-            .suspectsUnread, .depthsUnknown, .progressUnknown:
+            .suspectsUnread, .depthsUnknown, .progressUnknown, .waitUnknown:
             true
         default: false
         }
@@ -110,6 +114,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .progressUnknown: "check that a proxy passes requests for /api/queues/VHOST/NAME"
         case .statisticsOff:
             "check management_agent.disable_metrics_collector, management.disable_stats and management.rates_mode"
+        case .waitUnknown: "observe for longer, or lower the limit"
         case .repeated: "check the broker's load and management.db_cache_multiplier"
         case .alarmsUnknown, .depthsUnknown: "this is temporary if a node is starting or overloaded"
         default: nil
@@ -124,6 +129,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .depthsUnknown(let queues): "the messages of \(queues.countText)"
         case .progressUnknown(let queues): "the progress of \(queues.countText)"
         case .pastUnknown(let source): "the last minutes of some \(source.rawValue)"
+        case .waitUnknown(let ids): "the wait limit of \(ids.map(\.name).listed)"
+        case .unusedLimits(let patterns): "the wait limit for \(patterns.listed)"
         case .visitorsUnknown: "short-lived connections"
         case .otherVhosts: "other vhosts"
         case .nodesHidden: "nodes, except for their alarms"
@@ -165,6 +172,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .otherUsersClients, .otherVhosts, .nodesHidden: "the user lacks the monitoring tag"
         case .repeated: "the broker repeats an old list"
         case .pastUnknown: "the broker has not supplied their history"
+        case .waitUnknown: "the history does not show when the oldest message arrived"
+        case .unusedLimits: "no queue has such a name"
         case .visitorsUnknown: "the broker counts them, but does not show whose they are"
         case .withoutFigures, .depthsUnknown: "the broker lists them without statistics"
         case .progressUnknown: "the requests for these queues are refused"
@@ -190,6 +199,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .shovelTargetsUnknown(let ids):
             let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
             return idsInVhost.isEmpty ? nil : .shovelTargetsUnknown(idsInVhost)
+        case .waitUnknown(let ids):
+            let idsInVhost = ids.filter { $0.vhost.exact == vhost.exact }
+            return idsInVhost.isEmpty ? nil : .waitUnknown(idsInVhost)
         case .otherVhosts: return nil
         case .depthsUnknown(let queues): return queues[vhost].map { .depthsUnknown([vhost: $0]) }
         case .progressUnknown(let queues): return queues[vhost].map { .progressUnknown([vhost: $0]) }
@@ -201,7 +213,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread, .repeated, .withoutFigures, .nodesHidden, .diskUnknown,
-            .lostFollowers, .pastUnknown, .visitorsUnknown:
+            .lostFollowers, .pastUnknown, .visitorsUnknown, .unusedLimits:
             return self
         }
     }
@@ -288,12 +300,16 @@ package enum Gap: Hashable, Sendable, Codable {
         var gaps: [Gap] = []
         let unreadSuspects = facts.suspects.filter { $0.isUnread && $0.isUrgent }
         if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
-        let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
+        let awaitsList = facts.doubts.contains { $0.awaitsReadings(observed) }
         if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
         // An object that is already part of a warning or a critical problem is not reported as undecided too.
         let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubledObjects)
         if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
         if ConnectionChurn.hasUnseenVisitors(facts) { gaps.append(.visitorsUnknown) }
+        let undecidedWaits = Set(WaitLimitExceeded.undecidedQueues(facts)).subtracting(unreadSuspects.map(\.id))
+        if !undecidedWaits.isEmpty { gaps.append(.waitUnknown(undecidedWaits.sorted())) }
+        let unusedPatterns = facts.waitLimits.unusedPatterns(in: observed.queues)
+        if !unusedPatterns.isEmpty { gaps.append(.unusedLimits(unusedPatterns)) }
         let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
         if !brieflyObservedQueues.isEmpty {
             gaps.append(.observedBriefly(Queues(brieflyObservedQueues), ids: brieflyObservedQueues))

@@ -65,11 +65,16 @@ package struct Problem: Sendable {
     package internal(set) var hasLostQueue = false
     /// The figure that shows the problem best. Recordings do not include it.
     package internal(set) var chart: Chart?
+    /// The age of the oldest message, for a problem that keeps messages waiting.
+    var oldestMessage: MessageAge?
+    /// The changes to its objects just before it began, the oldest first. They need not be its cause.
+    package internal(set) var precedingChanges: [BrokerChange] = []
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
     package var summary: String {
         let isUnexplainedSymptom = kind.isGeneral && parent == nil
-        let text = cause.summary + (isUnexplainedSymptom ? "; the cause is unknown" : "")
+        let age = oldestMessage.map { "; oldest \($0.text)" } ?? ""
+        let text = cause.summary + age + (isUnexplainedSymptom ? "; the cause is unknown" : "")
         return switch freshness {
         case .current: text
         case .stale: "stale: " + text
@@ -127,6 +132,13 @@ package struct Chart: Sendable {
         self.figure = figure
         start = timeline.end - step * Seconds(values.count - 1)
         end = timeline.end
+    }
+
+    /// Sets the losses before a time to 0, because the same messages were still kept then.
+    mutating func clearLosses(before time: Seconds) {
+        guard figure == .losses, values.count > 1 else { return }
+        let step = (end - start) / Seconds(values.count - 1)
+        for index in values.indices where start + Seconds(index) * step < time { values[index] = 0 }
     }
 
     /// Replaces the last value with the queue's newest count, so that the chart agrees with the screen.
@@ -228,6 +240,8 @@ extension Problem: Codable {
         let clients: [Client]
         /// Missing in files from before version 0.4.
         let freshness: Freshness?
+        let oldestMessage: MessageAge?
+        let precedingChanges: [BrokerChange]?
     }
 
     /// Decodes an ongoing problem. It has no chart, because charts are not stored.
@@ -236,7 +250,8 @@ extension Problem: Codable {
         self.init(
             key: record.key, severity: record.severity, objects: record.objects, cause: record, parent: record.parent,
             begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt,
-            freshness: record.freshness ?? .current)
+            freshness: record.freshness ?? .current, oldestMessage: record.oldestMessage,
+            precedingChanges: record.precedingChanges ?? [])
     }
 
     /// Writes the text of its cause, without the chart.
@@ -245,7 +260,8 @@ extension Problem: Codable {
             key: key, severity: severity, objects: objects, parent: parent, begin: begin, foundAt: foundAt,
             seenAt: seenAt,
             isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
-            remedies: cause.remedies, clients: cause.clients, freshness: freshness
+            remedies: cause.remedies, clients: cause.clients, freshness: freshness, oldestMessage: oldestMessage,
+            precedingChanges: precedingChanges
         ).encode(to: encoder)
     }
 }

@@ -13,6 +13,10 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var notChecked: [Gap] = [.notRead]
     /// The queues that hold messages and are not meant to have consumers.
     package private(set) var roles: [QueueID: QueueRole] = [:]
+    /// The age of the oldest message in each queue for which one is known. Nil in recordings from before version 0.5.
+    package private(set) var ages: [QueueID: MessageAge]?
+    /// The latest changes on the broker, in the order of their numbers. Recordings have them as events instead.
+    package private(set) var changes: [BrokerChange] = []
     /// The queues whose figures leave some messages out.
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
@@ -25,7 +29,7 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var revision = 0
 
     private enum CodingKeys: CodingKey {
-        case open, notChecked, roles, uncounted, uncountedProtocols, hasLooked, revision
+        case open, notChecked, roles, ages, uncounted, uncountedProtocols, hasLooked, revision
     }
 
     package init() {}
@@ -41,7 +45,8 @@ package struct ProblemLog: Sendable, Codable {
 
     /// Applies the detections of one evaluation: begins or continues their problems, ends the problems that are over,
     /// links effects to their causes, and notes what was not checked.
-    mutating func update(with detections: [Detection], _ facts: Facts) {
+    mutating func update(with detections: [Detection], changes: [BrokerChange], _ facts: Facts) {
+        self.changes = changes
         let hadProblems = !open.isEmpty
         var previousProblems = Dictionary(open.map { ($0.key, $0) }, uniquingKeysWith: { _, last in last })
         open = detections.uniqued(on: \.key).map { detection in
@@ -49,6 +54,7 @@ package struct ProblemLog: Sendable, Codable {
         }
         endOrKeep(undetected: Array(previousProblems.values), facts)
         for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
+        for index in open.indices { open[index].cite(changes, facts) }
         sortOpenProblems()
         linkToCauses(slack: facts.periods.recent)
         let hasCoverageChanged = updateCoverage(facts)
@@ -92,17 +98,18 @@ package struct ProblemLog: Sendable, Codable {
         open.sort { (rankByKind[$0.kind] ?? 0, $0.subject.id) < (rankByKind[$1.kind] ?? 0, $1.subject.id) }
     }
 
-    /// Updates what was not checked or not counted, and the roles of the queues. Returns whether any of that changed.
+    /// Updates what was not checked or not counted, and the roles and ages of the queues. Returns whether any of that changed.
     private mutating func updateCoverage(_ facts: Facts) -> Bool {
-        let previousState = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
+        let previousState = (notChecked, roles, ages, uncounted, uncountedProtocols, hasLooked)
         notChecked = Gap.all(facts)
         let nonWorkQueuesWithMessages = facts.queues.filter { $0.latest.total > 0 && $0.role != .work }
         roles = Dictionary(uniqueKeysWithValues: nonWorkQueuesWithMessages.map { ($0.id, $0.role) })
-        uncounted = UncountedTraffic.all(facts)
+        ages = Dictionary(uniqueKeysWithValues: facts.queues.compactMap { queue in queue.age.map { (queue.id, $0) } })
+        uncounted = facts.uncounted
         uncountedProtocols = UncountedTraffic.protocols(facts)
         let isFirstCheckComplete = !notChecked.contains { $0.awaitsFirstResponses }
         if isFirstCheckComplete { hasLooked = true }
-        return previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
+        return previousState != (notChecked, roles, ages, uncounted, uncountedProtocols, hasLooked)
     }
 
     /// Whether a problem that its rule no longer finds has ended. Most problems end once newer readings have not shown
@@ -183,6 +190,11 @@ extension Problem {
             isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown ?? hasEarlierEvidence,
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
+        precedingChanges = old?.precedingChanges ?? []
+        if kind.isAboutWaiting, subject.type == .queue {
+            // An age of a few seconds would only play the problem down.
+            oldestMessage = facts.queue(subject.id)?.age.flatMap { Seconds($0.seconds) < facts.lag ? nil : $0 }
+        }
         guard subject.type == .queue, let backlog = facts.observed.backlogs[subject.id] else { return }
         chart?.end(with: backlog)
     }

@@ -235,7 +235,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             let pause = pauseBetweenReadings(isUrgent: isTroubled && needsRereading, facts)
             guard mayHaveChanged || isTroubled || hasStopped, facts.now - askedAt >= pause else { return nil }
         }
-        if isHealthyDelayQueue(id, facts), !isTroubled { return nil }
+        if isHealthyDelayQueue(id, facts), !isTroubled, facts.waitLimits[id] == nil { return nil }
         let isSettling = sinceSettled < facts.scaled(workingTime)
         // A queue that has never been read ranks higher than one that is only being read again.
         let isUnread = record.askedAt == nil
@@ -244,6 +244,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         if latest.ready > 0 { return isUnread ? .doubtful : .changed }
         // Nothing is ready. If the queue still holds messages and no delivery is missing, it is working normally.
         let isWorkingNormally = latest.total > 0 && unaccountedDeliveries <= 0
+        if latest.total > 0, facts.waitLimits[id] != nil { return .changed }
         return isWorkingNormally ? nil : .idle
     }
 

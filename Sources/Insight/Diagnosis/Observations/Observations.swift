@@ -71,6 +71,7 @@ struct Observations: Sendable {
     private(set) var followers: (connected: Int, most: Int, missingSince: Seconds?)?
     private(set) var certificates: [ExpiringCertificate] = []
     private(set) var overview: Overview?
+    private(set) var identity = BrokerIdentity()
     private(set) var connectionsCreated = Timeline<Int>()
     private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
     /// When each stopped vhost was first listed as stopped.
@@ -164,7 +165,7 @@ struct Observations: Sendable {
         case .vhosts(let list): record(list, at: now)
         case .queues(let list): queues.record(list, at: now)
         case .counts(let entries): queues.record(entries, at: now)
-        case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities))
+        case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities), at: now)
         case .backlogs(let list): backlogs = Dictionary(list.map { ($0.id, $0) }) { first, _ in first }
         case .exchanges(let list): record(list, at: now)
         case .bindings(let list):
@@ -185,7 +186,9 @@ struct Observations: Sendable {
         case .federationLinks(let list): record(federationLinks: list, at: now)
         case .streamReaders(let list): record(streamReaders: list, at: now)
         case .streamPublishers(let list): record(streamPublishers: list, at: now)
-        case .queue(let queue, let past): queues.record(queue.id, alone: queue, past: past, at: now)
+        case .queue(let queue, let past):
+            let uptime = queue.node.flatMap { resources[$0]?.latest.uptime }
+            queues.record(queue.id, alone: queue, past: past?.withoutPadding(uptime: uptime), at: now)
         case .channel(let channel):
             record(channel, at: now)
             channels[channel.name]?.askedAt = now
@@ -208,6 +211,8 @@ struct Observations: Sendable {
         // The counters were missing until now, which would look in the histories as if they had stood still.
         if wereStatisticsJustEnabled { queues.forgetHistories() }
         self.overview = overview
+        identity.record(
+            overview, queues, nodes: nodes, uptime: overview.node.flatMap { resources[$0]?.latest.uptime }, at: now)
         if let created = overview.connectionsCreated {
             connectionsCreated.append(Self.clamped(created.value), at: now)
         }

@@ -13,6 +13,8 @@ struct QueueRecord: Sendable {
     let firstSeen: Seconds
     /// Nil until the queue's settings are known.
     private(set) var rules: QueueRules?
+    /// When its arguments or its policy were last seen to change.
+    private(set) var rulesChangedAt: Seconds?
     private(set) var type: QueueType?
     private(set) var isExclusive = false
     private(set) var isAutoDelete = false
@@ -29,6 +31,8 @@ struct QueueRecord: Sendable {
     private(set) var lowerPriorityCounts = Timeline<Int>()
 
     private(set) var history = Timeline<StatsSample>()
+    /// Whether it had messages. Unlike ``history``, this is not thinned out while only the counters change.
+    private(set) var occupancy = Timeline<Bool>()
     /// When the queue was last requested individually, and whether ``history`` begins with the samples that the broker
     /// has stored.
     private(set) var askedAt: Seconds?
@@ -38,7 +42,8 @@ struct QueueRecord: Sendable {
     /// Since when the broker has refused to show this queue alone; nil if it has not.
     private(set) var refusedSince: Seconds?
 
-    private(set) var consumerCount: Int?
+    private(set) var consumerCounts = Timeline<Int>()
+    var consumerCount: Int? { consumerCounts.last }
     /// The queue's consumers; nil until they have been read.
     private(set) var consumers: [ConsumerInfo]?
     /// When the queue last had any consumer, and when it last had a consumer whose deliveries the broker does not
@@ -99,11 +104,16 @@ struct QueueRecord: Sendable {
 
     /// Records the queue's settings, and adds its statistics to the histories.
     private mutating func record(_ queue: QueueInfo, on broker: BrokerTraits, at now: Seconds) {
+        let oldRules = rules
         record(settings: queue, on: broker)
+        if oldRules != nil, oldRules != rules { rulesChangedAt = now }
         info = queue
         readAt = now
         owner = queue.owner?.name ?? owner
-        if let sample = StatsSample(queue) { history.record(sample, at: now) }
+        if let sample = StatsSample(queue) {
+            history.record(sample, at: now)
+            occupancy.append(sample.total > 0, at: now)
+        }
         if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
             let lowestFirst = countsByPriority.sorted { (Int($0.key) ?? 0) < (Int($1.key) ?? 0) }
             let belowHighestPriority = lowestFirst.dropLast()
@@ -129,7 +139,10 @@ struct QueueRecord: Sendable {
         // Take the consumers only from this response, because Warren's broker omits their channels in the list of
         // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
-        if let past { history.prepend(past, at: now) }
+        if let past {
+            history.prepend(past, at: now)
+            occupancy = history.map { $0.total > 0 }
+        }
         // This is set even if no samples came, so that they are not requested again.
         hasPast = true
         lacksSamples = past?.figures.isEmpty != false
@@ -182,7 +195,7 @@ struct QueueRecord: Sendable {
     }
 
     private mutating func record(consumerCount count: Int?, at now: Seconds) {
-        consumerCount = count ?? consumerCount
+        if let count { consumerCounts.append(count, at: now) }
         if (count ?? 0) > 0 { consumedAt = now }
         if count == 0 { unconsumedAt = now }
     }

@@ -27,6 +27,8 @@ struct QueueTable: Sendable {
     private(set) var families: [ObjectID: Family] = [:]
     /// When the first list of queues was read.
     private(set) var firstListedAt: Seconds?
+    /// When the settings of all queues were last stored.
+    private(set) var declarationsReadAt: Seconds?
 
     // The latest lists of the queues' counts, settings (outlines) and consumers. These lists arrive in any order.
     private var counts: [QueueCounts.Entry] = []
@@ -45,6 +47,14 @@ struct QueueTable: Sendable {
 
     /// The stored record of a queue, or a temporary one for a quiet queue; nil if the queue is not listed.
     subscript(id: QueueID) -> QueueRecord? { records[id] ?? quietRecord(of: id) }
+
+    /// A queue with at least its settings; nil if it is not in the last list of them.
+    func declaration(of id: QueueID) -> QueueInfo? { outlines.isEmpty ? records[id]?.info : outline(of: id)?.queue }
+
+    /// The queues that are not temporary, as of ``declarationsReadAt``. O(n).
+    var lastingQueues: some Sequence<QueueInfo> {
+        (outlines.isEmpty ? Array(records.keys) : outlines.map(\.id)).lazy.compactMap(declaration).filter(\.isLasting)
+    }
 
     /// The same as `self[id]?.consumerCount`, without making a record.
     func consumerCount(of id: QueueID) -> Int? {
@@ -69,6 +79,7 @@ struct QueueTable: Sendable {
     /// Records all queues with their statistics. The cheaper lists of counts and settings are then no longer needed, so
     /// they are dropped, and every queue gets a record.
     mutating func record(_ list: [QueueInfo], at now: Seconds) {
+        declarationsReadAt = now
         isScreened = false
         counts = []
         places = [:]
@@ -132,7 +143,8 @@ struct QueueTable: Sendable {
     }
 
     /// Records the settings of all queues.
-    mutating func record(_ list: [QueueOutline], policies: PolicyIndex) {
+    mutating func record(_ list: [QueueOutline], policies: PolicyIndex, at now: Seconds) {
+        declarationsReadAt = now
         guard list != outlines else { return }
         let changedIDs = list.filter { outline(of: $0.id) != $0 }.map(\.id)
         outlines = list

@@ -147,6 +147,21 @@ extension Timeline<StatsSample> {
     }
 }
 
+extension KeptCounters {
+    /// The most seconds that a node is assumed to take from its start to the first statistics of its queues.
+    private static let bootTime = 60
+
+    /// A queue's samples without the zeros that RabbitMQ reports for the time before its node started, which would make
+    /// the recovered messages look new. `uptime` is in milliseconds.
+    func withoutPadding(uptime: Int?) -> KeptCounters {
+        guard let uptime, let depths = figures["messages"], let oldest = depths.lastIndex(where: { $0 > 0 }),
+            oldest * Self.step > uptime / 1_000 - Self.bootTime,
+            depths[oldest] > figures["publish"]?.prefix(oldest + 1).last ?? 0
+        else { return self }
+        return KeptCounters(figures: figures.mapValues { Array($0.prefix(oldest + 1)) })
+    }
+}
+
 extension Int? {
     /// A count from a broker, clamped so that sums cannot overflow; 0 if it is missing.
     var asCount: Int { Swift.min(Swift.max(self ?? 0, 0), QueueCounts.maxCount) }

@@ -209,6 +209,14 @@ extension Timeline<Int> {
         risingFor(gap: Swift.max(minGap, Self.maxEventsMissed / rate))
     }
 
+    /// The longest time for which a level was above 0 before it returned to 0.
+    var longestEarlierTimeAboveZero: Seconds {
+        map { $0 > 0 }.rows.dropLast().filter(\.value).map { $0.until - $0.time }.max() ?? 0
+    }
+
+    /// The longest time for which a counter stood still between two of its events.
+    var longestEarlierPause: Seconds { rows.dropLast().filter { $0.value > 0 }.map { $0.until - $0.time }.max() ?? 0 }
+
     var notFallenFor: Seconds { notFallenFor(byMoreThan: 0) }
 
     /// The time since the value last fell by more than `amount` from one sample to the next.

@@ -1,11 +1,14 @@
+package import WarrenBasics
 package import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// How a monitor diagnoses its broker.
 package struct DiagnosisOptions: Sendable {
     /// How long a consumer may hold a message before that counts as a problem. Most other waiting times of the
-    /// diagnosis are multiples of it. See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
+    /// diagnosis are multiples of it. See ``Diagnosis/Diagnosis/init(patience:maxWaits:wallClock:)``.
     package var patience: Seconds
+    /// The limits on the age of messages. The first that matches a queue applies.
+    package var maxWaits: [MaxWait] = []
     /// Whether to poll as fast as is useful, for a short check. Lists are then read as often as they change, and
     /// requests for individual objects are not rate-limited.
     package var isHurried = false
@@ -64,7 +67,7 @@ struct Survey: Sendable {
 
     init(_ options: DiagnosisOptions, wallClock: Seconds) {
         self.options = options
-        diagnosis = Diagnosis(patience: options.patience, wallClock: wallClock)
+        diagnosis = Diagnosis(patience: options.patience, maxWaits: options.maxWaits, wallClock: wallClock)
         options.observer?(.begin(wallClock: wallClock))
     }
 
@@ -366,8 +369,8 @@ extension Source {
         case .overview, .nodes, .alarms, .vhosts, .queues, .exchanges, .channels: .seconds(10)
         case .connections, .shovels, .federationLinks, .streamReaders, .streamPublishers, .logins: .seconds(15)
         case .consumers: .seconds(25)
-        case .bindings: .seconds(30)
-        case .policies, .limits, .settings: .seconds(60)
+        case .bindings, .policies: .seconds(30)
+        case .limits, .settings: .seconds(60)
         case .certificates: .seconds(300)
         }
     }

@@ -88,6 +88,8 @@
     package var messageStats: MessageStats?
     /// When the queue became idle, in the broker's own time format.
     package var idleSince: String?
+    /// The timestamp that the publisher gave to the first message of a classic queue, in seconds since 1970.
+    package var headMessageTimestamp: Int?
 
     /// The node of the leader (quorum queues and streams).
     package var leader: String?
@@ -162,6 +164,7 @@
         case messagesByPriority = "messages_by_priority"
         case messageStats = "message_stats"
         case idleSince = "idle_since"
+        case headMessageTimestamp = "head_message_timestamp"
         case mirrors = "slave_nodes"
         case synchronisedMirrors = "synchronised_slave_nodes"
         case singleActiveConsumerTag = "single_active_consumer_tag"
@@ -201,6 +204,7 @@
         consumerUtilisation = consumers == 0 ? nil : container.lenient(.consumerUtilisation)
         messageStats = container.lenient(.messageStats)
         idleSince = container.text(.idleSince)
+        headMessageTimestamp = container.lenient(.headMessageTimestamp)
         deliveryLimit = container.count(.deliveryLimit)
         // A negative number means no limit, as in the queue's arguments.
         if deliveryLimit == nil, container.text(.deliveryLimit) == "unlimited" { deliveryLimit = -1 }

@@ -121,6 +121,7 @@ struct RejectedMessages: Sendable {
             return nil
         }
         let facts = queue.facts
+        guard !Self.balances(queue, despiteRejecting: rate) else { return nil }
         let copies = Self.copies(of: queue)
         let lostShare = copies?.missingShare ?? 1
         guard lostShare > Self.copyTolerance else { return nil }
@@ -134,6 +135,17 @@ struct RejectedMessages: Sendable {
         let isRare = perSecond < Self.deliberateShare * deliveriesPerSecond
         isDeliberate =
             fate == .noExchange && deliveryLimit == nil && isRare && !facts.troubledObjects.contains(queue.object)
+    }
+
+    /// Whether the published messages are still there or were acknowledged. They must then have been requeued, and their
+    /// next deliveries were not counted as redeliveries, or have yet to happen.
+    private static func balances(_ queue: QueueFacts, despiteRejecting rate: Double) -> Bool {
+        guard queue.hasCountedArrivals, !queue.isPolled else { return false }
+        let missing = queue.history.map { $0.published - $0.settled - $0.total }
+        return !queue.facts.periods.all.contains { period in
+            let window = min(period, missing.span)
+            return missing.rises(over: window) && missing.rate(over: window) >= rate / 2
+        }
     }
 
     /// The queue's delivery limit, if there are enough redeliveries for at least half of the rejected messages to have

@@ -21,6 +21,8 @@ struct ConsumerTimeout: ProblemRule {
     let heldSeconds: Seconds
     let timeoutSeconds: Seconds
     let hasTimedOut: Bool
+    /// Whether a consumer has the message now.
+    private(set) var isHeld: Bool
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
@@ -28,7 +30,8 @@ struct ConsumerTimeout: ProblemRule {
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
             let staysOpen = earlierCause != nil && isBetweenDeliveries(queue, in: facts)
             let continuedCause = staysOpen ? earlierCause : nil
-            guard let cause = Self(queue) ?? continuedCause else { return nil }
+            guard var cause = Self(queue) ?? continuedCause else { return nil }
+            if queue.latest.unacked == 0 { cause.isHeld = false }
             return cause.detection(
                 .warning, queue.object, lasted: cause.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
         }
@@ -67,7 +70,10 @@ struct ConsumerTimeout: ProblemRule {
         let stalledFor = stall?.seconds ?? 0
         let isNearTimeout = stalledFor >= Self.nearShare * timeout
         guard hasTimedOut || isNearTimeout else { return nil }
-        client = consumer.client
+        // After a timeout the message may have gone to any of the consumers.
+        let isIdentified = !hasTimedOut || queue.record.consumers?.count == 1
+        client = isIdentified ? consumer.client : nil
+        isHeld = stall != nil
         heldSeconds = hasTimedOut ? secondsWithoutAck : stalledFor
         timeoutSeconds = timeout
     }
@@ -75,11 +81,12 @@ struct ConsumerTimeout: ProblemRule {
     var clients: [Client] { client.map { [$0] } ?? [] }
 
     var summary: String {
-        let name = client?.name ?? "its consumer"
-        let timeout = timeoutSeconds.asAge
+        let name = client?.name ?? "a consumer"
+        let timeout = "the consumer timeout of \(timeoutSeconds.asAge)"
+        guard isHeld else { return "\(name) has finished nothing within \(timeout)" }
         return hasTimedOut
-            ? "\(name) exceeded the consumer timeout of \(timeout), and is processing the same message again"
-            : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed the consumer timeout of \(timeout)"
+            ? "\(name) exceeded \(timeout), and the same message was delivered again"
+            : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed \(timeout)"
     }
 
     var evidence: [String] {

@@ -66,7 +66,9 @@ struct Redeliveries: Sendable {
         let steadyRise = queue.facts.steadyRate(of: redelivered) { window in
             // Ignore as many redeliveries as a few consumer restarts would cause.
             let mostHeld = queue.history.values(from: window).map(\.unacked).max() ?? 0
-            return Self.toleratedRestarts * (mostHeld + 1)
+            // Workers that are merely restarted finish something in between.
+            let finishesNothing = queue.settled.change(over: window) == 0
+            return (Self.toleratedRestarts - (finishesNothing ? 1 : 0)) * (mostHeld + 1)
         }
         guard let steadyRise, steadyRise.window >= queue.facts.periods.recent else { return nil }
         perSecond = steadyRise.rate
@@ -75,8 +77,10 @@ struct Redeliveries: Sendable {
         seconds = redelivered.risingFor(gap: period / 3)
         let minRedeliveriesPerAck = wasLoop ? Self.perAck.lasting : Self.perAck.certain
         let isQuickLoop = perSecond >= minRedeliveriesPerAck * acksPerSecond
-        isLoop = isQuickLoop || Self.isSlowLoop(in: queue, redelivered, wasLoop: wasLoop)
-        guard isLoop || perSecond >= Self.perAck.noted * acksPerSecond else { return nil }
+        let isFrequent = perSecond >= Self.perAck.noted * acksPerSecond
+        let keepsOldMessage = isFrequent && queue.waitingSymptom?.lingeringFor != nil
+        isLoop = isQuickLoop || keepsOldMessage || Self.isSlowLoop(in: queue, redelivered, wasLoop: wasLoop)
+        guard isLoop || isFrequent else { return nil }
     }
 
     /// Whether a few messages keep being redelivered while the consumers finish all the others.

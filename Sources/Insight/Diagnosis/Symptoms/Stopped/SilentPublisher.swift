@@ -13,24 +13,26 @@ struct SilentPublisher: ProblemRule {
 
     let usualPerSecond: Double
     let silentSeconds: Seconds
-    let clients: [Client]
+    /// The connected publishers that may have stopped, and those of them for which there is evidence.
+    let suspects, clients: [Client]
 
     static func find(in facts: Facts) -> [Detection] {
         facts.silences.compactMap { silence in
             let queue = silence.queue
             let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
-            var clients = silence.stoppedChannels.compactMap(facts.client)
-            // If no stopped channel is found now, keep the clients that were blamed earlier and are still connected.
-            if clients.isEmpty, let earlierCause {
-                clients = earlierCause.clients.filter { facts.observed.connections[$0.connection] != nil }
+            // The history that showed a client grows old, so an earlier finding holds while that client is connected.
+            func clients(of channels: [ChannelInfo], or earlier: [Client]?) -> [Client] {
+                guard channels.isEmpty else { return channels.compactMap(facts.client) }
+                return (earlier ?? []).filter { facts.observed.connections[$0.connection] != nil }
             }
-            let wasReportedWithoutClient = earlierCause?.clients.isEmpty == true
+            let suspects = clients(of: silence.stoppedChannels.map(\.info), or: earlierCause?.suspects)
+            let wasReportedWithoutClient = earlierCause?.suspects.isEmpty == true
             // Without a connected publisher this may be a job that has finished, so report it only if the flow was
             // constant, or if it has already been reported without a publisher.
-            guard !clients.isEmpty || silence.wasConstant || wasReportedWithoutClient else { return nil }
+            guard !suspects.isEmpty || silence.wasConstant || wasReportedWithoutClient else { return nil }
             let cause = Self(
                 usualPerSecond: earlierCause?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
-                clients: clients)
+                suspects: suspects, clients: clients(of: silence.provenPublishers, or: earlierCause?.clients))
             return cause.detection(
                 .warning, queue.object, lasted: silence.seconds, chart: (.publishes, queue.published))
         }
@@ -60,6 +62,10 @@ struct Silence {
     private static let minTime: Seconds = 90
     /// A flow that has lasted this long, and since the start of the history, is not just a job that has finished.
     private static let constantTime: Seconds = 300
+    /// A pause must be this many times as long as the longest earlier one.
+    private static let pauseMargin = 3.0
+    /// The share by which the counts of a queue and of its publishers may differ, because they are sampled separately.
+    private static let countTolerance = 0.25
     /// A flow of messages still counts as unbroken if one of its samples arrives this much later than usual.
     private static let sampleJitter: Seconds = 5
     /// The maximum number of candidate channels whose histories are fetched to find the publisher. With more candidates
@@ -107,8 +113,40 @@ struct Silence {
         guard !facts.isOpen(.silentPublisher, queue.object) else { return }
         let wasSteady = flowEnded - flowBegan >= facts.patience && messages >= Self.minMessages
         guard wasSteady else { return nil }
-        let usualPause = published.usualPause(while: { publishedSoFar in publishedSoFar > 0 })
-        guard seconds >= Habit.pauseMargin * usualPause else { return nil }
+        let missedMessages = usualPerSecond * seconds
+        guard missedMessages >= Double(Self.minMessages), seconds >= allowedPause else { return nil }
+    }
+
+    /// How long the queue may pause, judging by its earlier pauses.
+    private var allowedPause: Seconds {
+        let limit = Self.pauseMargin * queue.published.longestEarlierPause
+        let flowTime = flowEnded - flowBegan
+        let constantTime = queue.facts.scaled(Self.constantTime)
+        // A pause that was followed by a much longer flow was an incident, and is no habit.
+        if flowTime >= max(limit, constantTime) { return 0 }
+        // A new publisher has no habit yet, and this may be the end of its first burst.
+        if isFirstPause || wasUnbrokenSinceConnecting { return min(constantTime, flowTime) }
+        // A short flow is a burst. Its pauses vary, and the history may show few of them or none.
+        return max(limit, constantTime)
+    }
+
+    /// Whether the history begins during the flow, and the publisher's total shows that it had not paused before either.
+    private var wasUnbrokenSinceConnecting: Bool {
+        let facts = queue.facts
+        guard flowBegan <= queue.published.start + facts.lag else { return false }
+        return provenPublishers.contains { channel in
+            guard let connection = channel.connectionName.flatMap({ facts.observed.connections[$0] }),
+                let age = facts.age(of: connection.info)
+            else { return false }
+            let totalWithoutPauses = usualPerSecond * (age - seconds)
+            return Double((channel.messageStats?.publish?.value).asCount) >= (1 - Self.countTolerance)
+                * totalWithoutPauses
+        }
+    }
+
+    /// Whether the flow began with the queue's first message.
+    private var isFirstPause: Bool {
+        Double(queue.latest.published - messages) <= 2 * usualPerSecond * (queue.facts.lag + Self.sampleJitter)
     }
 
     var usualPerSecond: Double { Double(messages) / max(1, flowEnded - flowBegan) }
@@ -117,23 +155,34 @@ struct Silence {
     /// is enough that the queue has never paused before, because no connection can show that a job has finished.
     var wasConstant: Bool {
         let facts = queue.facts
-        let earlierMessages = Double(queue.latest.published - messages)
-        let isFirstPause = earlierMessages <= usualPerSecond * (facts.lag + Self.sampleJitter)
         if isFirstPause, !facts.observed.seesAllClients { return true }
         return flowEnded - flowBegan >= facts.scaled(Self.constantTime)
             && flowBegan <= queue.published.start + facts.lag
     }
 
-    /// The channels that were probably the queue's publishers: they published enough messages, and stopped at about the
+    /// The channels that may have been the queue's publishers: they published enough messages, and stopped at about the
     /// time when the queue went silent.
-    var stoppedChannels: [ChannelInfo] {
+    var stoppedChannels: [Observations.Tracked<ChannelInfo>] {
         let facts = queue.facts
         return possiblePublishers.filter { channel in
             let published = channel.history.map(\.published)
             let earliest = flowEnded - facts.comparableTime
             let latest = max(published.start, flowEnded) + facts.comparableTime
             return published.unchangedFor >= facts.lag && (earliest...latest).contains(published.changedAt)
-        }.map(\.info)
+        }
+    }
+
+    /// The stopped channels whose histories account for the flow: the only one that does so alone, or all together.
+    var provenPublishers: [ChannelInfo] {
+        let counted = stoppedChannels.map { channel in
+            (info: channel.info, count: channel.history.map(\.published).change(over: channel.history.end - flowBegan))
+        }.filter { $0.count > 0 }
+        func accountsForFlow(_ count: Int) -> Bool {
+            Double(abs(count - messages)) <= Self.countTolerance * Double(messages)
+        }
+        let soleSources = counted.filter { accountsForFlow($0.count) }
+        if soleSources.count == 1 { return [soleSources[0].info] }
+        return accountsForFlow(counted.reduce(0) { $0 + $1.count }) ? counted.map(\.info) : []
     }
 
     /// The names of the idle channels whose histories should be fetched, to find out which of them stopped publishing

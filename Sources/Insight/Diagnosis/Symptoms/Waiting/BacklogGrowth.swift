@@ -18,8 +18,9 @@ struct BacklogGrowth: Sendable {
     let outPerSecond: Double?
 
     /// Nil unless the backlog keeps growing although consumers are at work. If the previous evaluation found growth
-    /// (`wasGrowing`), it is enough that the backlog is still getting larger, or that the queue is full.
-    init?(_ queue: QueueFacts, wasGrowing: Bool) {
+    /// (`wasGrowing`), it is enough that the backlog is still getting larger, or that the queue is full. If its messages are
+    /// too old (`isOverdue`), the growth need not be steady.
+    init?(_ queue: QueueFacts, wasGrowing: Bool, isOverdue: Bool) {
         guard queue.latest.ready >= Self.minGrowth, queue.role == .work else { return nil }
         let facts = queue.facts
         let ready = queue.ready
@@ -27,7 +28,10 @@ struct BacklogGrowth: Sendable {
         let isLargerOrFull = ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil
         let keepsGrowing = wasGrowing && isLargerOrFull
         let ongoingPeriod = keepsGrowing ? facts.periods.trend : nil
-        guard let period = Self.period(of: queue, backlogged: seconds) ?? ongoingPeriod else { return nil }
+        let unevenPeriod = isOverdue && ready.change(over: seconds) > 0 ? seconds : nil
+        guard let period = Self.period(of: queue, backlogged: seconds) ?? unevenPeriod ?? ongoingPeriod else {
+            return nil
+        }
         self.period = period
         // If more messages expire than the backlog gains, the problem is the loss of messages and not the backlog.
         if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
@@ -51,13 +55,9 @@ struct BacklogGrowth: Sendable {
     /// any earlier backlog lasted, and no longer than `backlogged`, the age of the current one.
     private static func period(of queue: QueueFacts, backlogged: Seconds) -> Seconds? {
         let facts = queue.facts
-        let hadReadyMessages = queue.ready.map { $0 > 0 }
-        // The last row is the current backlog.
-        let earlierBacklogs = hadReadyMessages.rows.dropLast().filter(\.value)
-        let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
         let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
         let minGrowthTime = isNearOverflow ? facts.patience : facts.scaled(minTime)
-        let minPeriod = max(minGrowthTime, Habit.burstMargin * longestEarlier)
+        let minPeriod = max(minGrowthTime, Habit.burstMargin * queue.ready.longestEarlierTimeAboveZero)
         // Growth that is too slow or too uneven to show in the shortest period may still show in the longer history.
         return [minPeriod, facts.periods.history].first { period in
             guard period >= minPeriod, period <= backlogged else { return false }
@@ -70,6 +70,8 @@ struct BacklogGrowth: Sendable {
 struct UnackedSurplus: Sendable {
     /// The minimum growth in unacked messages that is reported. Less than this is ordinary variation.
     private static let minGrowth = 10
+    /// Less growth than this must last beyond the shortest period, because a busy worker falls that far behind by chance.
+    private static let minQuickGrowth = 20
     /// Consumers may normally hold as many messages as they acknowledge in this time, because the number of messages in
     /// flight grows with the traffic (Little's law).
     private static let minHoldTime: Seconds = 1
@@ -85,21 +87,27 @@ struct UnackedSurplus: Sendable {
     let period: Seconds
 
     /// Nil unless the unacked messages keep growing while acks continue. If the previous evaluation found that
-    /// (`wasGrowing`), the growth need no longer be steady.
-    init?(_ queue: QueueFacts, wasGrowing: Bool) {
+    /// (`wasGrowing`), or if the messages are too old (`isOverdue`), the growth need not be steady.
+    init?(_ queue: QueueFacts, wasGrowing: Bool, isOverdue: Bool) {
         guard queue.latest.unacked >= Self.minGrowth, !queue.consumers.isEmpty, !queue.holdsScheduledTasks,
             queue.isCounted
         else { return nil }
         let periods = queue.facts.periods
         let unacked = queue.history.map(\.unacked)
-        let growthPeriod = periods.forTrends.first {
+        // With a high prefetch, a burst waits in the consumers.
+        let comesInBursts = queue.published.longestEarlierPause >= queue.facts.patience
+        let mayBeWave = comesInBursts || unacked.change(over: periods.trend) < Self.minQuickGrowth
+        let growthPeriod = periods.forTrends.dropFirst(mayBeWave ? 1 : 0).first {
             (unacked.growth(over: $0) ?? 0) >= Self.minGrowth && queue.settled.rises(over: $0)
                 && queue.history.values(from: $0).count >= Self.minSamples
         }
         let keepsGrowing =
             wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0
         let ongoingPeriod = keepsGrowing ? periods.trend : nil
-        guard let period = growthPeriod ?? ongoingPeriod else { return nil }
+        seconds = unacked.duration { $0 > 0 }
+        let growsUnevenly = isOverdue && queue.latest.ready == 0 && unacked.change(over: seconds) > 0
+        let unevenPeriod = growsUnevenly ? seconds : nil
+        guard let period = growthPeriod ?? unevenPeriod ?? ongoingPeriod else { return nil }
         let normallyHeld = Self.minHoldTime * queue.settled.rate(over: period)
         guard Double(queue.latest.unacked) > normallyHeld else { return nil }
         // Rule out batch processing. It makes the count rise and fall like a sawtooth, which can seem to rise for
@@ -107,7 +115,6 @@ struct UnackedSurplus: Sendable {
         let comparableLevel = Int(Double(queue.latest.unacked) / Habit.burstMargin)
         guard unacked.falls(fromAtLeast: comparableLevel) < Self.minBatches else { return nil }
         self.period = period
-        seconds = unacked.duration { $0 > 0 }
     }
 }
 

@@ -5,6 +5,8 @@ struct Holder: Sendable {
     /// How long a consumer may go without an ack if it may be collecting a batch, that is, while it still gets
     /// deliveries and is below its prefetch limit.
     private static let batchTime: Seconds = 300
+    /// It takes this many samples with new acks to know how large a batch gets.
+    private static let minEarlierAcks = 10
     /// How long a consumer that has never sent an ack may hold its first messages, while no others are waiting. This is
     /// RabbitMQ's default consumer timeout.
     private static let firstJobTime: Seconds = 1_800
@@ -57,13 +59,21 @@ struct Holder: Sendable {
         var limit = max(baseLimit, Habit.jobMargin * queue.usualHold)
         let hasRoom = if let prefetch = stall.consumer.prefetch { stall.held < prefetch } else { false }
         // A consumer that is below its prefetch limit and still gets deliveries may be collecting a batch.
-        if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
+        if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience, !exceedsEarlierBatches(stall, queue)
+        {
             limit = max(limit, facts.scaled(batchTime))
         }
         // Until the first job is acknowledged, nothing shows how long a job takes.
         if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
         if let jobLimit = limitFromConnectionAge(of: stall, facts) { limit = max(limit, jobLimit) }
         return limit
+    }
+
+    /// Whether a consumer holds far more than all of them ever did while they were acknowledging.
+    private static func exceedsEarlierBatches(_ stall: QueueFacts.Stall, _ queue: QueueFacts) -> Bool {
+        let earlier = queue.history.values(from: queue.history.span, to: stall.seconds + queue.facts.lag)
+        guard Set(earlier.map(\.settled)).count >= minEarlierAcks else { return false }
+        return Double(stall.held) > Habit.jobMargin * Double(earlier.map(\.unacked).max() ?? 0)
     }
 
     /// The time allowed for a consumer that works on one job at a time, and last finished one before the channel's
@@ -91,6 +101,8 @@ struct Hoard: Sendable {
 
     let client: Client?
     let held: Int
+    /// Nil if there is no limit.
+    private(set) var prefetch: Int?
     let acksPerSecond: Double
     let seconds: Seconds
     /// False if the figures are those of all consumers together, because their channels are hidden.
@@ -104,6 +116,7 @@ struct Hoard: Sendable {
         else { return nil }
         client = suspect.consumer.client
         held = suspect.held
+        prefetch = suspect.consumer.prefetch
         seconds = suspect.seconds
         acksPerSecond = channel.map(\.settled).rate(over: facts.patience)
 
@@ -112,9 +125,10 @@ struct Hoard: Sendable {
         // A hoard that is already known need not pass the remaining checks again.
         guard !wasHoarding else { return }
         // A hoard is worth an alarm only if the consumer needs long to finish it, and has held much of it for a while.
-        let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
+        let takesLong = Double(held) / acksPerSecond >= max(facts.periods.trend, facts.periods.long - seconds)
         let heldAtLeastHalfFor = channel.duration { $0.unacked * 2 >= suspect.held }
-        guard takesLong, heldAtLeastHalfFor >= min(channel.span, facts.patience) else { return nil }
+        let hasOldMessages = queue.age.map { $0.predatesHistory || Seconds($0.seconds) >= facts.periods.trend } ?? true
+        guard takesLong, hasOldMessages, heldAtLeastHalfFor >= min(channel.span, facts.patience) else { return nil }
     }
 
     /// For a user who cannot see the consumers' channels. Nil unless consumers without a prefetch limit have taken the
@@ -164,9 +178,13 @@ extension QueueFacts {
     /// How long its consumers have usually held messages before they acknowledged one.
     var usualHold: Seconds { ([history] + consumers.compactMap(\.channel)).map(\.usualHold).max() ?? 0 }
 
-    /// The consumer whose channel holds the most messages.
+    /// The consumer that is proven to hold most of the unacknowledged messages. A channel's count may include other
+    /// queues, so the proof is that the other consumers hold too few.
     var busiestConsumer: Consumer? {
-        consumers.max { ($0.channel?.last?.unacked ?? 0) < ($1.channel?.last?.unacked ?? 0) }
+        func mostHeld(by consumer: Consumer) -> Int { consumer.channel?.last?.unacked ?? latest.unacked }
+        let ascending = consumers.sorted { mostHeld(by: $0) < mostHeld(by: $1) }
+        let heldByOthers = ascending.dropLast().reduce(0) { $0 + mostHeld(by: $1) }
+        return heldByOthers * 2 < latest.unacked ? ascending.last : nil
     }
 
     /// Whether its consumers are still on their first jobs, so that their pace is unknown: they have received a message

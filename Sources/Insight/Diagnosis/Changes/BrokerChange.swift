@@ -1,0 +1,70 @@
+import WarrenManagementModel
+
+/// A difference between two complete readings of a broker, such as a deleted queue. The broker does not say who made it.
+package struct BrokerChange: Hashable, Sendable, Codable {
+    enum Kind: String, Sendable, Codable { case queue, exchange, binding, policy, consumers, backlog }
+
+    /// Counts the changes of one diagnosis, from 1.
+    package internal(set) var number = 0
+    let kind: Kind
+    /// The name and the vhost of what has changed.
+    package let name: String
+    package let vhost: String
+    /// What has happened, without the name: "queue deleted with about 12 messages".
+    package let text: String
+    /// Whether something is gone.
+    package let isRemoval: Bool
+    /// When it was first seen.
+    package internal(set) var seenAt: Seconds
+    /// When the earlier state was last seen.
+    let notBefore: Seconds
+    /// The objects that it may affect. Files do not have them.
+    var objects: Set<BrokerObject> = []
+
+    private enum CodingKeys: CodingKey { case number, kind, name, vhost, text, isRemoval, seenAt, notBefore }
+}
+
+extension Problem {
+    private static let maxCitedChanges = 5
+
+    /// Adds the changes that came shortly before this problem and concern its objects. The evidence for a loss is a rate
+    /// that may have been harmless until such a change, so the problem is then dated from the change.
+    mutating func cite(_ changes: [BrokerChange], _ facts: Facts) {
+        guard severity > .info, !changes.isEmpty else { return }
+        defer { if precedingChanges.contains(where: { $0.seenAt == begin }) { chart?.clearLosses(before: begin) } }
+        let related = objects + objects.flatMap { facts.deadLetterPath(of: $0) }
+        let earliest = max(begin, foundAt - facts.periods.history) - facts.periods.long
+        let lastCited = precedingChanges.map(\.number).max() ?? 0
+        let news = changes.filter { change in
+            change.number > lastCited && change.seenAt >= earliest && change.notBefore < foundAt
+                && related.contains(where: change.objects.contains)
+        }
+        guard !news.isEmpty else { return }
+        precedingChanges = (precedingChanges + news).sorted { $0.seenAt < $1.seenAt }.suffix(Self.maxCitedChanges)
+        let causes = precedingChanges.filter { $0.mayCauseLoss && foundAt - $0.seenAt < facts.periods.long }
+        guard kind.followsFromTopology, let cause = causes.last, begin < cause.seenAt else { return }
+        begin = cause.seenAt
+        isBeginKnown = true
+    }
+}
+
+extension BrokerChange {
+    fileprivate var mayCauseLoss: Bool {
+        switch kind {
+        case .policy: true
+        case .queue, .exchange, .binding: isRemoval
+        case .consumers, .backlog: false
+        }
+    }
+}
+
+extension Facts {
+    /// Where a queue sends its dead letters: an exchange or, through the default exchange, a queue.
+    fileprivate func deadLetterPath(of object: BrokerObject) -> [BrokerObject] {
+        guard object.type == .queue, let rules = queue(object.id)?.rules, let exchange = rules.deadLetterExchange else {
+            return []
+        }
+        guard exchange.isEmpty else { return [BrokerObject(.exchange, exchange, in: object.vhost)] }
+        return rules.deadLetterKey.map { [BrokerObject(.queue, $0, in: object.vhost)] } ?? []
+    }
+}

@@ -1,0 +1,69 @@
+import Testing
+import WarrenBasics
+import WarrenDiagnosis
+import WarrenManagementModel
+
+struct FalseAlarmTests {
+    @Test("bursts with random pauses raise no alarm, but their end does", arguments: 0..<5)
+    func bursts(seed: Int) throws {
+        var dice = SplitMix64(seed: UInt64(seed))
+        var watch = Watch()
+        var count = 5_000
+        func pass(_ seconds: Int, rate: Int) throws {
+            try watch.pass(seconds) {
+                count += 10 * rate
+                $0.consumed("jobs", acked: count)
+                $0.channel("shop", ["publish": count])
+            }
+        }
+        for _ in 0..<6 {
+            try pass(.random(in: 80...240, using: &dice), rate: 2)
+            try pass(.random(in: 60...240, using: &dice), rate: 0)
+        }
+        #expect(watch.raised.isEmpty)
+        try pass(720, rate: 0)
+        #expect(watch.raised == ["warning silent-publisher jobs"])
+    }
+
+    @Test("a publisher of another queue that pauses at the same time is not named")
+    func innocentPublisher() throws {
+        let watch = try Watch(minutes: 8) {
+            let count = min($0.time, 360)
+            $0.consumed("jobs", acked: count)
+            $0.channel("bystander", ["publish": 7 * count])
+        }
+        #expect(watch.verdict.alarms.first?.problem.cause.clients == [])
+    }
+
+    @Test("requeued messages are not lost, even if their next deliveries are not counted as redeliveries")
+    func requeues() throws {
+        let watch = try Watch(minutes: 6) {
+            $0.consumed("jobs", acked: 5 * $0.time, rejected: $0.time, unread: -$0.time)
+        }
+        #expect(watch.raised.isEmpty)
+    }
+
+    /// Seen on RabbitMQ 4.3.6: a queue's counters can be up to 10 s ahead of its message counts.
+    @Test("a batch that is counted as delivered before it is counted as held is not lost")
+    func lateDepth() throws {
+        let watch = try Watch(minutes: 6) {
+            let step = $0.time % 60 / 10
+            let held = [0, 95, 70, 30, 5, 0][step]
+            let acked = [0, 25, 55, 85, 100, 100][step]
+            $0.consumed(
+                "jobs", unacked: held, acked: $0.time / 60 * 100 + acked, rejected: 100 - acked - held, prefetch: 250)
+        }
+        #expect(watch.raised.isEmpty)
+    }
+
+    @Test("a high prefetch is not called no prefetch")
+    func highPrefetch() throws {
+        let watch = try Watch(minutes: 3) {
+            let acked = $0.time / 10
+            $0.queue("jobs", unacked: 200 - acked, acked: acked)
+            $0.consumer("greedy", of: "jobs", prefetch: 250, unacked: 200 - acked, acked: acked)
+            $0.consumer("idle", of: "jobs", prefetch: 250)
+        }
+        #expect(watch.summary.contains("because its prefetch is 250"))
+    }
+}
