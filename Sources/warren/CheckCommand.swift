@@ -48,6 +48,13 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
 
     @Option(help: FailOn.help) var failOn = FailOn.warning
 
+    @Option(
+        help: ArgumentHelp(
+            "How long messages may wait in some queues, such as 'payments.*=30s'. Can be repeated.",
+            valueName: "queues=time"),
+        transform: Self.parseMaxWait)
+    var maxWait: [MaxWait] = []
+
     @OptionGroup(title: "Restarting a node") var gate: GateOptions
 
     @Option(help: "Format of the result.")
@@ -59,6 +66,16 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
     var readings: String?
 
     @OptionGroup var logging: LogOptions
+
+    private static func parseMaxWait(_ text: String) throws -> MaxWait {
+        guard let sign = text.lastIndex(of: "="), sign > text.startIndex else {
+            throw ValidationError("name the queues and their limit, such as 'payments.*=30s' or '*=5m'")
+        }
+        guard let limit = MaxWait(pattern: String(text[..<sign]), limit: text[sign...].dropFirst()) else {
+            throw ValidationError(MaxWait.expected)
+        }
+        return limit
+    }
 
     func validate() throws {
         for (option, value) in [("--for", time), ("--timeout", timeout), ("--wait", gate.wait ?? 0)]
@@ -199,6 +216,7 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
         let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
         var options = DiagnosisOptions()
         options.patience = target.context?.patience ?? options.patience
+        options.maxWaits = maxWait + (target.context?.maxWaits ?? [])
         if let readingsFile { options.observer = { Self.write($0, to: readingsFile) } }
         do {
             return try await Check.observe(

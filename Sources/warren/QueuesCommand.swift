@@ -30,7 +30,7 @@ struct QueuesCommand: Subcommand {
             discussion: """
                 \(EndpointOptions.defaultAddressHelp)
 
-                A filter can compare ready, unacked, total, consumers, in, deliver, type, state, node, policy and more; ? in the \
+                A filter can compare ready, unacked, age, total, consumers, in, type, state, node, policy and more; ? in the \
                 console's Queues panel lists the fields. Dead-letter queues are found by their names, such as '*.dlq ready>0'.
                 """)
         static let helpPage = HelpPage(
@@ -52,7 +52,8 @@ struct QueuesCommand: Subcommand {
             for word in addresses where !filterOperators.isDisjoint(with: word) {
                 throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
             }
-            let snapshot = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
+            let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
+                of: .queues, diagnoses: true, withAllPages: true)
             let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
             if snapshot.monitor.vhosts.value?.allSatisfy(\.isClosed) == true {
                 throw Failure("the user has no permission in any vhost, so no queue can be listed", .notPermitted)

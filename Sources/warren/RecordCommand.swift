@@ -79,6 +79,7 @@ struct RecordCommand: AsyncParsableCommand, LoggingCommand {
         }
         var diagnosis = DiagnosisOptions()
         diagnosis.patience = target.context?.patience ?? diagnosis.patience
+        diagnosis.maxWaits = target.context?.maxWaits ?? []
         let clock = LocalClock(offset: .seconds(TimeZone.current.secondsFromGMT()))
         try await writer.record(
             target.name, at: target.endpoints, vhost: target.vhost, interval: target.context?.refresh ?? .seconds(1),

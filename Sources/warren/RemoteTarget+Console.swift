@@ -20,6 +20,7 @@ extension RemoteTarget {
         settings.allowsCopies = context?.allowsCopies ?? true
         settings.queues.vhost = vhost
         settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
+        settings.diagnosis.maxWaits = context?.maxWaits ?? []
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
         // Drills may use only AMQP addresses that are proven to reach this same broker.

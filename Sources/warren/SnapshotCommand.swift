@@ -78,8 +78,8 @@ struct SnapshotCommand: AsyncParsableCommand, LoggingCommand {
         let isListPanel = panel.noun != nil
         let printsTable = format == .text && size == nil && isListPanel
         let printsScreen = format == .text && !printsTable
-        // The header of the screen shows the number of problems, so drawing any panel requires the diagnosis.
-        let needsDiagnosis = printsScreen || panel == .diagnosis
+        // The header of the screen shows the number of problems, so drawing any panel requires the diagnosis. So do the ages of the queues.
+        let needsDiagnosis = printsScreen || panel == .diagnosis || panel == .queues
         let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
             of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: needsDiagnosis,
             withAllPages: printsTable)
@@ -114,6 +114,8 @@ extension EndpointOptions {
             let defaultDisplay = try DisplayOptions.parse([])
             var settings = try defaultDisplay.settings()
             settings.context = target.context.map(ContextLabel.init)
+            settings.diagnosis.isHurried = true
+            settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
             settings.queues.vhost = target.vhost
             settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
             let session = ConsoleSession(

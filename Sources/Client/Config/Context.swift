@@ -1,3 +1,4 @@
+package import WarrenBasics
 package import WarrenProxy
 
 /// A named broker from the configuration file: its addresses, its user and its limits.
@@ -43,6 +44,8 @@ package struct Context: Hashable, Sendable {
     /// Queues that are expected to drop messages, so that this is not reported as a problem. In a name, `*` stands for
     /// any text.
     package var lossyQueues: [String] = []
+    /// How long messages may wait in the queues whose names match a pattern, in the order of the file.
+    package var maxWaits: [MaxWait] = []
     /// Whether Warren may save messages to disk without being asked, as it does for safety copies and before a purge.
     package var allowsCopies = true
     /// Which proxy the connections use.

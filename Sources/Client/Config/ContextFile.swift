@@ -1,4 +1,5 @@
 import Foundation
+import WarrenBasics
 import WarrenProxy
 import Yams
 
@@ -27,6 +28,7 @@ import Yams
 ///     refresh: 5          # seconds
 ///     patience: 60        # seconds for which a consumer may hold a message before that is a problem
 ///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are muted
+///     max_wait: {"payments.*": 30s}         # how long their messages may wait
 ///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
 /// ```
 ///
@@ -47,7 +49,7 @@ package struct ContextFile: Sendable {
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
-        "copies", "patience",
+        "copies", "patience", "max_wait",
     ]
 
     /// Reads the contexts from `path`, or by default from `$XDG_CONFIG_HOME/warren/config.yaml`. If the default file
@@ -164,7 +166,7 @@ private struct ContextReader {
             color: try color(), vhost: try text("vhost"),
             isReadOnly: try flag("read_only") ?? false, isLocked: try flag("locked"),
             isInsecure: try flag("insecure") ?? false, theme: try text("theme"),
-            refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(),
+            refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(), maxWaits: try maxWaits(),
             allowsCopies: try flag("copies") ?? true,
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
@@ -333,6 +335,19 @@ private struct ContextReader {
             throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
         }
         return texts.map(\.text)
+    }
+
+    private func maxWaits() throws(FileError) -> [MaxWait] {
+        guard let node = given["max_wait"] else { return [] }
+        let fields = try yaml.fields(
+            of: node, at: path + ".max_wait",
+            expected: #"names of queues with their limits, such as {"payments.*": 30s}"#)
+        return try fields.map { field throws(FileError) in
+            guard let limit = MaxWait(pattern: field.name, limit: field.value.string ?? "") else {
+                throw yaml.error(field.value, "\(path).max_wait.\(field.name)", MaxWait.expected)
+            }
+            return limit
+        }
     }
 
     private func patience() throws(FileError) -> Double? {

@@ -1,6 +1,6 @@
 /// An entry in the event log, such as a node going down or a problem ending.
 package struct LoggedEvent: Hashable, Sendable, Codable {
-    package enum Kind: String, Sendable, Codable { case node, leader, alarm, problem, action, console }
+    package enum Kind: String, Sendable, Codable { case node, leader, alarm, problem, change, action, console }
     package enum Level: String, Sendable, Codable { case critical, warning, good, plain }
 
     /// Seconds since 1970.

@@ -149,7 +149,9 @@ struct RecordingEncoder {
         guard let writtenProblems else { return true }
         guard writtenProblems.revision != state.problems.revision else { return false }
         let count = state.problems.open.count
-        let pause = Duration.seconds(count / Self.problemsPerSecondOfPause)
+        let agesPerProblem = 10
+        let size = count + (state.problems.ages?.count ?? 0) / agesPerProblem
+        let pause = Duration.seconds(size / Self.problemsPerSecondOfPause)
         return writtenProblems.count != count || state.time - writtenProblems.time >= pause
     }
 

@@ -32,7 +32,8 @@ package struct Moment: Sendable {
         }
         let confirmBytes = timeline.queues.reduce(0) { $0 + $1.confirms.count * Bytes.confirmBucket }
         let stateBytes = Bytes.base + state.rowCount * Bytes.row + state.problems.open.count * Bytes.problem
-        return stateBytes + timeline.events.count * Bytes.event + confirmBytes + queueBytes
+        let ageBytes = (state.problems.ages?.capacity ?? 0) * MemoryLayout<(QueueID, MessageAge)>.stride
+        return stateBytes + ageBytes + timeline.events.count * Bytes.event + confirmBytes + queueBytes
     }
 }
 

@@ -143,6 +143,12 @@ package struct Check {
         }
     }
 
+    /// The known ages of the queues in the chosen virtual host, sorted by name.
+    var ages: [(key: QueueID, value: MessageAge)] {
+        let ages = monitor.problems.ages ?? [:]
+        return ages.filter { vhost == nil || vhost.exact == $0.key.vhost.exact }.sorted { $0.key < $1.key }
+    }
+
     // MARK: Text
 
     /// Why the health is unknown, if it is. Then one line for each problem and each part that was not checked, and the

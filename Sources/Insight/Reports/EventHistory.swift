@@ -7,7 +7,7 @@ package import WarrenRecording
 /// Derives events from the states of a monitor and keeps the newest ones, for the Events panel and for recordings.
 package struct EventHistory: Sendable {
     package static let maxEvents = 1_000
-    /// If many problems begin or end at once, only this many are listed individually.
+    /// If many problems begin or end at once, or many objects change, only this many are listed individually.
     private static let maxAtOnce = 20
 
     /// The events, in the order in which they became known.
@@ -22,6 +22,8 @@ package struct EventHistory: Sendable {
     private var addedTimelineEvents: Set<ClusterTimeline.Event> = []
     /// The revision of the problem log that was last observed.
     private var revision = 0
+    /// The number of the last change on the broker that was added.
+    private var changeNumber = 0
     /// The highest severity that each open problem has reached.
     private var peakSeverities: [Problem.Key: Problem.Severity] = [:]
     /// The sides of the current network partition as text, such as "mq-1 | mq-2 mq-3"; nil if there is none.
@@ -56,6 +58,7 @@ package struct EventHistory: Sendable {
         seenAt = monitor.time
         observeCluster(monitor.clusterLog)
         observePartition(monitor.cluster.partition, at: now)
+        observeChanges(monitor)
         observeProblems(monitor, at: now)
     }
 
@@ -88,6 +91,25 @@ package struct EventHistory: Sendable {
             LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
         }
         add([endEvent, startEvent].compactMap { $0 })
+    }
+
+    private mutating func observeChanges(_ monitor: MonitorState) {
+        let previousNumber = changeNumber
+        changeNumber = monitor.problems.changes.last?.number ?? 0
+        guard changeNumber > previousNumber else { return }
+        let changes = monitor.problems.changes.filter { $0.number > previousNumber }
+        let listed = (changes.filter(\.isRemoval) + changes.filter { !$0.isRemoval }).prefix(Self.maxAtOnce)
+        var newEvents = listed.map { change in
+            LoggedEvent(
+                time: monitor.wallClock + change.seenAt, kind: .change, level: change.isRemoval ? .warning : .plain,
+                subject: change.name, text: change.text + (change.vhost == "/" ? "" : " (vhost \(change.vhost))"))
+        }
+        let unlistedCount = changeNumber - previousNumber - listed.count
+        if unlistedCount > 0, let time = newEvents.last?.time {
+            let text = unlistedCount.counting("more change")
+            newEvents.append(LoggedEvent(time: time, kind: .change, level: .plain, subject: "broker", text: text))
+        }
+        add(newEvents)
     }
 
     /// Adds an event for each warning or critical problem that has begun, become worse or ended.

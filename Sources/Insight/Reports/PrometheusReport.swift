@@ -38,6 +38,10 @@ package struct PrometheusReport {
         let unmutedSeries = openProblems.map { Self.series(of: $0, isMuted: false) }
         let mutedSeries = check.verdict.muted.map { Self.series(of: $0, isMuted: true) }
         add("warren_problem", "1 for each problem. Its effects are not listed.", unmutedSeries + mutedSeries)
+        add(
+            "warren_queue_oldest_message_age_seconds",
+            "A lower bound for the age of a queue's oldest message. Empty queues and unknown ages are left out.",
+            check.ages.map { ([("vhost", $0.key.vhost), ("name", $0.key.name)], $0.value.seconds) })
         let gaps: [Series] = check.verdict.notChecked.map { ([("what", $0.subject)], 1) }
         add("warren_not_checked", "1 for each part of the broker that was not checked.", gaps)
     }

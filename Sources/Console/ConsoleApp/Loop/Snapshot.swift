@@ -119,13 +119,13 @@ package struct Snapshot: Sendable {
     }
 
     /// Whether the diagnosis has progressed enough to be printed. Examining every suspicious object is slow on a large
-    /// broker, so a partial diagnosis is accepted after a third of the timeout. The output then says how many objects
+    /// broker, so a partial diagnosis is accepted after a third of the timeout, or half of it if some lists are missing. The output then says how many objects
     /// were not examined.
     private static func hasDiagnosis(_ state: MonitorState, after elapsed: Duration, timeout: Duration) -> Bool {
         let isComplete = state.problems.hasLooked
         if isComplete { return true }
         let hasFirstAnswers = !state.problems.notChecked.contains(.notRead)
-        return elapsed >= timeout / 3 && hasFirstAnswers
+        return elapsed >= (hasFirstAnswers ? timeout / 3 : timeout / 2)
     }
 
     /// Reads the first endpoint that answers, and draws a panel at a size. If `diagnoses` is false, the header counts

@@ -39,6 +39,7 @@ extension ConsoleState {
         return eventHistory.events.filter { event in
             let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
             guard isInSpan, event.kind != .console, event.level != .good else { return false }
+            if event.kind == .change, event.level == .plain, subject == nil { return false }
             if event.kind == .problem, preexistingTitles.contains(event.subject) { return false }
             let affectsEveryObject = event.kind == .node || event.kind == .alarm
             return subject == nil || event.subject == subject || affectsEveryObject

@@ -136,7 +136,7 @@ struct FilterParser {
         let name = string(word[..<operatorRange.lowerBound])
         let index = try indexOfField(name, before: operatorText, column: word[word.startIndex].column)
         let kind = (fields + columns)[index].kind
-        let isNumeric = kind == .number || kind == .bytes
+        let isNumeric = kind.isNumeric
         // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
         // a field that is not a number or a size.
         guard let comparison = FilterComparison(rawValue: operatorText), isNumeric || !comparison.isOrder else {
@@ -208,6 +208,9 @@ extension FilterValue {
             case "no", "false", "n": self = .flag(false)
             default: return nil
             }
+        case .age:
+            guard let seconds = text == "0" ? 0 : Int(secondsIn: text) else { return nil }
+            self = .number(Double(seconds))
         case .number, .bytes:
             guard let number = Self.number(text, unit: kind == .bytes ? 1024 : 1000) else { return nil }
             self = .number(number)

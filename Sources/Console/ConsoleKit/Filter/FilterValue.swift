@@ -5,7 +5,11 @@ package enum FilterKind: Hashable, Sendable {
     case number
     /// A number of bytes; k, M, G are powers of 1024, as the tables show sizes.
     case bytes
+    /// A number of seconds, which is written with s, m, h or d.
+    case age
     case flag
+
+    var isNumeric: Bool { self == .number || self == .bytes || self == .age }
 
     /// Describes the valid values of this kind, for error messages.
     var expected: String {
@@ -13,6 +17,7 @@ package enum FilterKind: Hashable, Sendable {
         case .text: "text"
         case .number: "a number such as 1000, 10k or 2M"
         case .bytes: "a size such as 4096, 64k or 2G"
+        case .age: "a time such as 90s, 5m or 2h"
         case .flag: "yes or no"
         }
     }

@@ -111,7 +111,7 @@ extension Column {
     ) {
         self.init(
             title: title, meaning: meaning,
-            layout: ColumnLayout(width: width, priority: priority, alignsRight: kind == .number || kind == .bytes),
+            layout: ColumnLayout(width: width, priority: priority, alignsRight: kind.isNumeric),
             kind: kind, value: value, text: { item, _ in text(item) ?? Figures.notProvided })
     }
 
@@ -141,6 +141,15 @@ extension Column {
     ) -> Self {
         Self(title, width, priority, meaning, .number, { read($0).map(FilterValue.number) }) {
             read($0).map { Figures.rate($0) }
+        }
+    }
+
+    /// A column of times in seconds, which a filter compares with values such as "5m".
+    package static func age(
+        _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
+    ) -> Self {
+        Self(title, width, priority, meaning, .age, { read($0).map { .number(Double($0)) } }) {
+            read($0).map { Figures.wholeAge(.seconds($0)) }
         }
     }
 

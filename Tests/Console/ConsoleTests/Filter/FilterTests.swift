@@ -133,7 +133,7 @@ func fields(panel: PanelID) throws {
     for (name, meaning) in fields {
         #expect(!name.contains { "<>=!~\" ".contains($0) || $0.isUppercase })
         #expect(!meaning.isEmpty)
-        #expect(["1", "yes"].contains { listing.passing(listing.rows(state), "\(name)=\($0)").error == nil })
+        #expect(["1", "yes", "5m"].contains { listing.passing(listing.rows(state), "\(name)=\($0)").error == nil })
     }
 }
 

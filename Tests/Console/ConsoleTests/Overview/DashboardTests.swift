@@ -67,7 +67,7 @@ struct DashboardTests {
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
             .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
-            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+120"],
+            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "≥4m"],
             .exchanges: [
                 "Exchanges", "orders", "820/s", columns > 80 ? "orders.eu 820/s" : "3 queues", "✖ no queue",
             ],
@@ -143,7 +143,7 @@ struct DashboardTests {
         #expect(
             state.box(.attention)[1...2] == [
                 ">✖ audit drops 12/s as unroutable: it has no binding (30s average) >4m b bind",
-                "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready >4m x close",
+                "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready; oldest ≥4m >4m x close",
             ])
         _ = state.press(["j", "x"])
         #expect((state.dialog as? ConfirmDialog)?.mutation.target.name == Fixture.channels[2].connectionName)
@@ -267,7 +267,7 @@ struct DashboardTests {
         #expect(points.lastAckTime == .seconds(1))
     }
 
-    @Test("charts span a minute, ten minutes or an hour, and a time without samples is a gap")
+    @Test("charts span a minute, ten minutes, an hour or a day, and a time without samples is a gap")
     func spans() throws {
         var state = try dashboard()
         for minute in 2...40 where !(20...29).contains(minute) {
@@ -277,12 +277,12 @@ struct DashboardTests {
             }
         }
         var shown: [[Double?]] = []
-        for span in ["10m", "1h", "1m"] {
+        for span in ["10m", "1h", "24h", "1m"] {
             _ = state.update(.key("t"), at: state.now)
             #expect(state.missing(["Messages \(span)"], in: .messages).isEmpty)
             shown.append(state.traffic("in", nil, .publish, \.publish).values(span == "1h" ? 12 : 2))
         }
-        #expect(shown[0] == [2_925, 3_050] && shown[2] == [3_087.5, 3_100])
+        #expect(shown[0] == [2_925, 3_050] && shown[3] == [3_087.5, 3_100])
         #expect(shown[1].map { $0 != nil } == [0, 0, 0, 1, 1, 1, 1, 1, 0, 1, 1, 1].map { $0 == 1 })
     }
 

@@ -127,17 +127,22 @@ private struct Replay {
     }
 
     @Test(
-        "in every frame, a queue's row, its problem and its chart have the same count and growth",
+        "in every frame, a queue's row, its problem and its chart have the same count and age",
         arguments: [PanelID.overview, .queues])
     func backlog(panel: PanelID) throws {
         var replay = try Replay(panel, vhost: vhost)
         if panel == .queues { try replay.select(name) }
         var seen: Set<Substring> = []
         while let frame = replay.nextFrame() {
-            guard let problem = frame.firstMatch(of: /slower than publishers: (\d+) ready, (\S+)\/min/) else {
+            guard let problem = frame.firstMatch(of: /slower than publishers: (\d+) ready/) else {
                 continue
             }
-            #expect(cell("READY", in: frame) == problem.1 && cell("NET/min", in: frame) == problem.2, "\(frame)")
+            #expect(cell("READY", in: frame) == problem.1, "\(frame)")
+            let age = try #require(cell("AGE", in: frame))
+            #expect(
+                replay.state.monitor.problems.open.contains {
+                    $0.subject.name == name && $0.summary.hasSuffix("; oldest \(age)")
+                })
             let chart = replay.state.monitor.history.queue(QueueID(vhost: vhost, name: name))
             #expect(chart.last?.ready == Double(problem.1))
             seen.insert(problem.1)

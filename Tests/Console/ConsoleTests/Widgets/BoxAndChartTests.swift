@@ -81,7 +81,7 @@ import WarrenTerminal
         let heads = try [PanelID.queues, .exchanges].map { try Fixture.console(monitor: monitor, panel: $0).texts[3] }
         #expect(
             heads == [
-                "NAME READY▼ NET/min OUTLOOK UNACKED IN/s OUT/s CONSUMERS",
+                "NAME READY▼ AGE OUTLOOK UNACKED IN/s OUT/s CONSUMERS",
                 "EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN",
             ])
     }

@@ -60,6 +60,11 @@ struct WhyView {
         }
         detail.head("EVIDENCE")
         for sentence in cause.evidence { add(sentence) }
+        let changes = line.problems.flatMap(\.precedingChanges).uniqued(on: \.number).sorted { $0.seenAt < $1.seenAt }
+        if !changes.isEmpty { detail.head("CHANGES JUST BEFORE") }
+        for change in changes {
+            add("\(state.clock.time(state.monitor.wallClock + change.seenAt)) \(change.name): \(change.text).")
+        }
         if !line.effects.isEmpty { detail.head("EFFECTS") }
         for effect in line.effects.prefix(Self.maxListedEffects) {
             add(effect.sentence, effect.severity.role, opens: effect.ref)

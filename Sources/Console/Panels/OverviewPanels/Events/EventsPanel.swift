@@ -7,7 +7,7 @@ import WarrenRecording
 package import WarrenReports
 import WarrenTerminal
 
-/// Every change with its clock time: nodes, leaders, alarms, problems and the user's own actions.
+/// Every change with its clock time: nodes, leaders, alarms, problems, queues, policies and the user's own actions.
 package struct EventsPanel: ListPanel, BackgroundPanel {
     package static let title = PanelTitle(tab: "Events", summary: "every change with its time")
     package static let isPerVhost = false
@@ -99,8 +99,9 @@ private let eventColumns: [Column<ListedEvent>] = [
         .written { $0.clock.dayAndTime($0.event.time, decimals: 1) }.styled(
             .dim
         ).id("time"),
-    .text("KIND", 7, 2, "node, leader, alarm, problem, action or console", \.event.kind.rawValue).field("kind").styled(
-        .dim),
+    .text("KIND", 7, 2, "node, leader, alarm, problem, change, action or console", \.event.kind.rawValue).field("kind")
+        .styled(
+            .dim),
     .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),
     .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened").drawn {
         TextWidth.cutEnd($0.nodes.fit($0.event.text, $1), $1)

@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
@@ -118,10 +119,12 @@ enum QueueDetailView {
             ("state", queue.state ?? Figures.notProvided), ("ready", row.readyText),
             ("unacked", row.unackedText + (row.isStalled ? "!" : "")),
         ]
-        let trailingFigures: [(String, String)] = [
-            ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),
-            ("memory", Figures.bytes(queue.memory)),
-        ]
+        let ageFigures = row.age.map { [("oldest", $0.text)] } ?? []
+        let trailingFigures: [(String, String)] =
+            ageFigures + [
+                ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),
+                ("memory", Figures.bytes(queue.memory)),
+            ]
         var pen = 0
         for (label, value) in leadingFigures + queue.heldBackFigures + trailingFigures {
             guard pen + TextWidth.of(label) + 1 + TextWidth.of(value) <= canvas.size.columns else { break }

@@ -31,6 +31,9 @@ struct QueueMessages {
         }
         for (priority, count) in queue.priorities { add("  priority \(priority)", count: count, "") }
         add("unacked", count: queue.messagesUnacknowledged, "")
+        if let timestamp = queue.headMessageTimestamp {
+            add("head timestamp", "\(Self.dateText(timestamp) ?? "\(timestamp)"), set by its publisher")
+        }
     }
 
     /// Adds a line with a right-aligned count and a note. The line is dimmed if the count is 0 or unknown.
@@ -72,13 +75,16 @@ struct QueueMessages {
 
     /// Says when the next delayed message is due; empty if the broker does not report that.
     private static func nextRetryText(_ queue: QueueInfo) -> String {
-        // Dates after the year 9999 have no ISO form.
-        let year10000InMilliseconds = 253_402_300_800_000
-        guard let next = queue.nextDelayedAt, (0..<year10000InMilliseconds).contains(next) else { return "" }
-        let date = Date(timeIntervalSince1970: Double(next / 1_000))
-        let isoText = date.formatted(.iso8601.dateTimeSeparator(.space))
+        queue.nextDelayedAt.flatMap { dateText($0 / 1_000) }.map { "next retry \($0)" } ?? ""
+    }
+
+    /// Formats seconds since 1970; nil after the year 9999, as when a publisher gives milliseconds.
+    private static func dateText(_ seconds: Int) -> String? {
+        let year10000 = 253_402_300_800
+        guard (0..<year10000).contains(seconds) else { return nil }
+        let isoText = Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601.dateTimeSeparator(.space))
         let textWithoutZoneLetter = isoText.dropLast()
-        return "next retry \(textWithoutZoneLetter) UTC"
+        return "\(textWithoutZoneLetter) UTC"
     }
 }
 

@@ -31,8 +31,7 @@ package struct QueueOutlook: Sendable {
 
     private var isGrowing: Bool { (netRate ?? 0) > 0 }
 
-    /// The change in the number of ready messages per minute, as text: "+131", "-2" or "0".
-    package var netText: String { netRate?.asGrowth ?? Figures.notProvided }
+    var netPerMinute: Int? { netRate.flatMap { Int(exactly: ($0 * Backlog.period).rounded()) } }
 
     /// The forecast as text, such as "full in 2m", "empty in 16m" or "full". Empty if there is no forecast.
     package var text: String {

@@ -206,14 +206,14 @@ extension Filter<QueueInfo> {
 /// A sort key that needs the history of a queue. The broker cannot sort by it, so only the loaded queues are sorted.
 enum QueueHistorySort: String, CaseIterable {
     case trend
-    case netRate = "net"
+    case age
     case outlook
 
     /// Its name in the sort menu.
     fileprivate var title: String {
         switch self {
         case .trend: "trend"
-        case .netRate: "net rate"
+        case .age: "age of the oldest message"
         case .outlook: "outlook"
         }
     }

@@ -19,6 +19,8 @@ package final class QueueRow: Sendable {
     package let purpose: QueueRole
     /// The traffic that the broker's counters miss; nil if none is known.
     package let uncounted: UncountedTraffic?
+    /// The age of its oldest message; nil if it is empty or none is known.
+    let age: MessageAge?
     /// The history of the queue's figures.
     package let points: Ring<QueuePoint>
     /// When the newest figures were read.
@@ -46,6 +48,7 @@ package final class QueueRow: Sendable {
         problems = context.problems[.queue(id)]
         purpose = context.log.roles[id] ?? .work
         uncounted = context.log.uncounted[id]
+        age = queue.messages == 0 ? nil : context.log.ages?[id]
     }
 
     /// The severity of its worst problem.
@@ -88,6 +91,14 @@ package final class QueueRow: Sendable {
 
     /// The ready messages: "753", or "753…" while the count after a purge is pending.
     package var readyText: String { Figures.count(queue.messagesReady) + (isPurgePending ? "…" : "") }
+
+    /// The age for sorting and filtering: 0 for an empty queue, and nil if it is unknown.
+    var ageSeconds: Int? { queue.messages == 0 || queue.isStream ? 0 : age?.seconds }
+
+    /// "4m", "≥9m" or "–". Empty for an empty queue and for a stream, in which no message waits.
+    package var ageText: String { age?.text ?? (ageSeconds == nil ? Figures.notProvided : "") }
+
+    package var waitsTooLong: Bool { hasProblem(.waitLimitExceeded) }
 
     /// Unacknowledged deliveries and how many the consumers may hold: "50/50", "12/∞", or "3" if the limit is unknown.
     package var unackedText: String {

@@ -80,9 +80,9 @@ enum QueueRows {
                 $0.isProblem ? $0.severity.role : .depth
             }.trends { $0.trend(endingAt: $0.seenAt)($1) }.id("trend"), by: .trend),
         .init(
-            ofRow: .number("NET/min", 7, 2, "change in ready messages over the last minute") {
-                $0.outlook.netRate.map { ($0 * Backlog.period).rounded() }
-            }.written(\.outlook.netText).dimmedIfZero.field("net"), by: .netRate),
+            ofRow: .age("AGE", 6, 2, "how long its oldest message has waited; ≥ if it may be much longer", \.ageSeconds)
+                .written(\.ageText).styled(.warning, if: \.waitsTooLong).field("age"), by: .age),
+        .init(ofRow: .field("net", "change in ready messages over the last minute", count: \.outlook.netPerMinute)),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
                 .aligned(right: false).written(\.outlook.text).styled(\.outlookRole).id("outlook"), by: .outlook),
@@ -270,5 +270,27 @@ extension RelatedObjects {
         let queues = loadedQueues.filter(passes)
         guard !queues.isEmpty else { return Self() }
         return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }])
+    }
+}
+
+extension QueuesPanel {
+    /// A queue in the fields of the HTTP API, and the age of its oldest message if that is known.
+    private struct Document: Encodable {
+        private enum Key: String, CodingKey { case age = "oldest_message_age_at_least" }
+
+        let row: QueueRow
+
+        func encode(to encoder: any Encoder) throws {
+            try row.queue.encode(to: encoder)
+            var container = encoder.container(keyedBy: Key.self)
+            try container.encodeIfPresent(row.age?.seconds, forKey: .age)
+        }
+    }
+
+    /// Writes the list like any other, with the age added to each queue.
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        listing.write(state, state.panel.name, &document)
+        let context = QueueContext(state)
+        document.add(state.panel.name, state.monitor.queues.value?.items.map { Document(row: QueueRow($0, context)) })
     }
 }

@@ -74,7 +74,7 @@ struct QueuesBox: BoxView {
                 canvas.putTrend(
                     row.trend(endingAt: state.viewedAt), row.isProblem ? row.severity.role : .depth, in: area)
             },
-            .number("NET/min", priority: 1) { ($0.outlook.netText, .text) },
+            .number("AGE", priority: 1) { ($0.ageText, $0.waitsTooLong ? .warning : .text) },
             .text("OUTLOOK", priority: 3) { ($0.outlook.text, $0.outlookRole) },
             .number("IN/s", priority: 5) { (Figures.rate($0.inRate), .text) },
             .number("OUT/s", priority: 6) { (Figures.rate($0.outRate), .text) },
