@@ -63,7 +63,8 @@ package struct TimeChart {
     ) {
         guard area.rows > 0, !charts.isEmpty else { return }
         let queue = charts[0].subject?.queue
-        let axis = state.timeAxis(queue == nil ? .minute : state.chartSpan, about: queue?.name)
+        let queueSpan = state.chartSpan == .day ? .hour : state.chartSpan
+        let axis = state.timeAxis(queue == nil ? .minute : queueSpan, about: queue?.name)
         let plots = charts.map { chart in
             Plot(chart.series.map { $0.line(state.viewedAt, axis.span) }, chart.series.first?.unit ?? .count)
         }
