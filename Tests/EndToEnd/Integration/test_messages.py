@@ -330,7 +330,7 @@ def test_a_full_disk_and_a_damaged_line_lose_nothing_and_say_where_to_go_on(new_
     place.declare("orders", "quorum")
     place.values("--fill", "orders", 3_000)
     full = place.messages("save", "orders", file, "--take", "--yes", before=["prlimit", "--fsize=2000000"])
-    assert full.returncode == 1 and f"cannot write {file}: File too large" in full.stdout
+    assert full.returncode == 74 and f"cannot write {file}: File too large" in full.stdout
     place.wait("orders", 3_000 - len(file.read_text().splitlines()))
     assert place.messages("save", "orders", file, "--take", "--yes").returncode == 0
     lines = file.read_text().splitlines(keepends=True)
