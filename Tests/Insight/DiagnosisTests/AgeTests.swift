@@ -94,8 +94,10 @@ struct AgeTests {
     @Test("a message that stays behind is found even if its channel is busy with another queue")
     func lingering() throws {
         func watch(heldFrom start: Int) throws -> Watch {
-            try Watch(minutes: 10) {
-                $0.queue("jobs", unacked: $0.time < start ? 0 : 1, acked: $0.time)
+            try Watch(minutes: 20) {
+                // The queue is unused for the first ten minutes, which says nothing about its usual traffic.
+                let time = $0.time - 600
+                $0.queue("jobs", unacked: time < start ? 0 : 1, acked: max(0, time))
                 $0.consumer("shared", of: "jobs", unacked: 1, acked: $0.time)
             }
         }

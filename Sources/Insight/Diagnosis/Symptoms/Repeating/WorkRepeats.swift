@@ -41,7 +41,7 @@ struct Redeliveries: Sendable {
     private static let toleratedRestarts = 3
     /// Thresholds for the number of redeliveries per ack. A loop is reported at `certain` or above, and then stays open
     /// at `lasting` or above. A possible loop is shown as `info` at `noted` or above.
-    private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
+    static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
     /// A slow loop is suspected if the queue's length is at its minimum, which is above 0, in at least this share of
     /// the samples. The messages that never leave are then probably the ones that loop.
     private static let floorShare = 0.5

@@ -90,22 +90,27 @@ struct WorkWaits: ProblemRule {
         guard seconds >= periods.long, queue.isCounted, queue.hasConsumers, !queue.holdsScheduledTasks,
             queue.latest.keptBack == 0, queue.ready.values(from: periods.long).contains(0)
         else { return nil }
-        let earlierTime = queue.history.span - seconds
+        // The broker's samples may reach back to before the queue was used.
+        let activeTime = queue.settled.duration { $0 > 0 }
+        let earlierTime = activeTime - seconds
         guard earlierTime >= periods.trend else { return nil }
         if wasLingering { return seconds }
 
         let recentAcks = queue.settled.change(over: seconds)
-        let earlierRate = Double(queue.settled.change(over: queue.history.span) - recentAcks) / earlierTime
+        let earlierRate = Double(queue.settled.change(over: activeTime) - recentAcks) / earlierTime
         let hasSimilarTraffic = recentAcks > 0 && Double(recentAcks) / seconds <= maxTrafficRise * earlierRate
         let longestEarlier = occupancy.rows.dropLast().filter(\.value).map { $0.until - $0.time }.max() ?? 0
         guard hasSimilarTraffic, seconds >= Habit.jobMargin * longestEarlier else {
             return nil
         }
         // A busy queue may stay occupied by chance.
-        let earlierSamples = stride(from: seconds, to: queue.history.span, by: sampleSpacing).compactMap(
+        let earlierSamples = stride(from: seconds, to: activeTime, by: sampleSpacing).compactMap(
             occupancy.value)
         let occupiedShare = Double(earlierSamples.count { $0 }) / Double(earlierSamples.count)
         guard pow(occupiedShare, seconds / sampleSpacing) < maxChance else { return nil }
+        // A message in a loop takes a consumer's time, so the queue is seldom at its lowest level.
+        let redeliveries = queue.history.map(\.redelivered).change(over: seconds)
+        if Double(redeliveries) >= Redeliveries.perAck.noted * Double(recentAcks) { return seconds }
         let levels = stride(from: 0, to: periods.long, by: sampleSpacing).compactMap(queue.total.value)
         let floor = levels.min()
         return Double(levels.count { $0 == floor }) >= minFloorShare * Double(levels.count) ? seconds : nil
