@@ -56,6 +56,19 @@ struct FalseAlarmTests {
         #expect(watch.raised.isEmpty)
     }
 
+    @Test(
+        "a consumer that used to ack at once is not given the time of one that collects batches",
+        arguments: [false, true])
+    func batchAllowance(collects: Bool) throws {
+        let watch = try Watch(minutes: 8) {
+            let step = min($0.time, 360) / 10
+            let usuallyHeld = collects ? [9, 2, 6, 12][step % 4] : [0, 12, 0, 0][step % 4]
+            let held = $0.time < 360 ? usuallyHeld : 10 + ($0.time - 360) / 10
+            $0.consumed("jobs", unacked: held, acked: 13 * step, prefetch: 250)
+        }
+        #expect(watch.raised == (collects ? [] : ["warning stuck-consumer jobs"]))
+    }
+
     @Test("a high prefetch is not called no prefetch")
     func highPrefetch() throws {
         let watch = try Watch(minutes: 3) {

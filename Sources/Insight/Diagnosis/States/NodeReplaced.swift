@@ -31,10 +31,11 @@ struct NodeReplaced: ProblemRule {
     }
 
     var evidence: [String] {
-        [
-            "The same address is now answered by \(name), which is not in a cluster with \(formerNames.listed).",
-            "The broker held about \(messages.counting("message")) before.",
-        ]
+        let replacement =
+            "The same address is now answered by \(name), which is not in a cluster with \(formerNames.listed)."
+        // A count of zero may also mean that the broker reported none.
+        guard messages > 0 else { return [replacement] }
+        return [replacement, "The broker held about \(messages.counting("message")) before."]
     }
 
     var remedies: [Remedy] {

@@ -69,11 +69,21 @@ struct Holder: Sendable {
         return limit
     }
 
-    /// Whether a consumer holds far more than all of them ever did while they were acknowledging.
+    /// Whether a consumer holds far more than it, or all consumers together, used to collect for one ack.
     private static func exceedsEarlierBatches(_ stall: QueueFacts.Stall, _ queue: QueueFacts) -> Bool {
-        let earlier = queue.history.values(from: queue.history.span, to: stall.seconds + queue.facts.lag)
-        guard Set(earlier.map(\.settled)).count >= minEarlierAcks else { return false }
-        return Double(stall.held) > Habit.jobMargin * Double(earlier.map(\.unacked).max() ?? 0)
+        [queue.history, stall.consumer.channel].compactMap { $0 }.contains { history in
+            let earlier = history.values(from: history.span, to: stall.seconds + queue.facts.lag)
+            return Double(stall.held) > Habit.jobMargin * (batchSize(in: earlier) ?? .infinity)
+        }
+    }
+
+    /// The most messages that may have been acknowledged together; nil if there are too few acks to tell.
+    private static func batchSize(in samples: [StatsSample]) -> Double? {
+        let afterAcks = zip(samples, samples.dropFirst()).filter { $1.settled > $0.settled }.map(\.1)
+        guard afterAcks.count >= minEarlierAcks, let mostHeld = samples.map(\.unacked).max() else { return nil }
+        // A consumer that acknowledges every n messages holds none in only one of n samples.
+        let samplesPerIdleOne = Double(afterAcks.count) / Double(afterAcks.count { $0.unacked == 0 })
+        return min(Double(mostHeld), samplesPerIdleOne)
     }
 
     /// The time allowed for a consumer that works on one job at a time, and last finished one before the channel's

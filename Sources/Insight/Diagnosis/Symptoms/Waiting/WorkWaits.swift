@@ -113,7 +113,10 @@ struct WorkWaits: ProblemRule {
         if Double(redeliveries) >= Redeliveries.perAck.noted * Double(recentAcks) { return seconds }
         let levels = stride(from: 0, to: periods.long, by: sampleSpacing).compactMap(queue.total.value)
         let floor = levels.min()
-        return Double(levels.count { $0 == floor }) >= minFloorShare * Double(levels.count) ? seconds : nil
+        let isOftenAtFloor = Double(levels.count { $0 == floor }) >= minFloorShare * Double(levels.count)
+        // Busy consumers reach the floor less often, but a backlog would not return to the very same level.
+        let keepsReturning = Set(queue.total.valuesByThird(over: periods.long).map { $0.min() }).count == 1
+        return isOftenAtFloor || keepsReturning ? seconds : nil
     }
 
     /// For how long dead letters have been stuck in the queue; nil if they are not stuck. A few dead letters are always
