@@ -196,7 +196,8 @@ struct CheckCommand: AsyncParsableCommand, LoggingCommand {
             defer { progress.end() }
             do {
                 return try await NodeGate.observe(
-                    question, node: node, accepting: gate.accept, at: target.endpoints, times: times
+                    question, node: node, accepting: gate.accept + (target.context?.acceptedRisks ?? []),
+                    clients: ClosedClients.list(of: node), at: target.endpoints, times: times
                 ) {
                     if progress.redraws { progress.show($0) }
                 }

@@ -1,5 +1,5 @@
 import ArgumentParser
-import WarrenMonitor
+import WarrenBasics
 import WarrenReports
 
 /// The options with which `warren check` answers a question about one node.
@@ -15,9 +15,14 @@ struct GateOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Say yes despite this risk. Can be repeated. The loss of a majority cannot be accepted.", valueName: "risk")
-    )
-    var accept: [StopCheck.Risk] = []
+            "Say yes despite this risk. Can be repeated. The loss of a majority cannot be accepted.",
+            discussion: "Use \(AcceptedRisk.expected).", valueName: "risk"),
+        completion: .list(AcceptedRisk.Kind.allCases.map(\.rawValue)),
+        transform: { text in
+            guard let risk = AcceptedRisk(text) else { throw ValidationError("use \(AcceptedRisk.expected)") }
+            return risk
+        })
+    var accept: [AcceptedRisk] = []
 
     /// Whether `--safe-to-stop` or `--caught-up` was given, and for which node; nil if neither was.
     var question: (NodeGate.Question, node: String)? {
@@ -34,5 +39,3 @@ struct GateOptions: ParsableArguments {
         }
     }
 }
-
-extension StopCheck.Risk: ExpressibleByArgument {}

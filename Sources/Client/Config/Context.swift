@@ -46,6 +46,8 @@ package struct Context: Hashable, Sendable {
     package var lossyQueues: [String] = []
     /// How long messages may wait in the queues whose names match a pattern, in the order of the file.
     package var maxWaits: [MaxWait] = []
+    /// The risks that do not keep `warren check --safe-to-stop` from saying yes.
+    package var acceptedRisks: [AcceptedRisk] = []
     /// Whether Warren may save messages to disk without being asked, as it does for safety copies and before a purge.
     package var allowsCopies = true
     /// Which proxy the connections use.

@@ -29,6 +29,7 @@ import Yams
 ///     patience: 60        # seconds for which a consumer may hold a message before that is a problem
 ///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are muted
 ///     max_wait: {"payments.*": 30s}         # how long their messages may wait
+///     accept: [unavailable-queues=mail.*]   # as `warren check --accept`
 ///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
 /// ```
 ///
@@ -49,7 +50,7 @@ package struct ContextFile: Sendable {
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
-        "copies", "patience", "max_wait",
+        "copies", "patience", "max_wait", "accept",
     ]
 
     /// Reads the contexts from `path`, or by default from `$XDG_CONFIG_HOME/warren/config.yaml`. If the default file
@@ -167,7 +168,7 @@ private struct ContextReader {
             isReadOnly: try flag("read_only") ?? false, isLocked: try flag("locked"),
             isInsecure: try flag("insecure") ?? false, theme: try text("theme"),
             refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(), maxWaits: try maxWaits(),
-            allowsCopies: try flag("copies") ?? true,
+            acceptedRisks: try acceptedRisks(), allowsCopies: try flag("copies") ?? true,
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
                 ?? [])
@@ -335,6 +336,16 @@ private struct ContextReader {
             throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
         }
         return texts.map(\.text)
+    }
+
+    private func acceptedRisks() throws(FileError) -> [AcceptedRisk] {
+        guard let node = given["accept"] else { return [] }
+        let error = yaml.error(node, path + ".accept", "use a list of " + AcceptedRisk.expected)
+        guard let texts = yaml.texts(of: node) else { throw error }
+        return try texts.map { item throws(FileError) in
+            guard let risk = AcceptedRisk(item.text) else { throw error }
+            return risk
+        }
     }
 
     private func maxWaits() throws(FileError) -> [MaxWait] {

@@ -6,18 +6,28 @@ extension RemoteEndpoint: Surveying {
     private static let maxFilterLength = 3_500
 
     /// The query string that asks for the recent samples of these series, such as "lengths" or "msg_rates".
-    private static func samplesQuery(_ series: String...) -> String {
-        "?" + series.map { "\($0)_age=\(KeptCounters.span)&\($0)_incr=\(KeptCounters.step)" }.joined(separator: "&")
+    private static func samplesQuery(_ series: String..., span: Int = KeptCounters.span, step: Int = KeptCounters.step)
+        -> String
+    {
+        "?" + series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
     }
 
     /// Reads a queue with its recent samples (`GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`).
     package func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters) {
-        let answer: WithSamples<QueueInfo> = try await get(
-            Self.path("queues", id) + Self.samplesQuery("lengths", "msg_rates"), Self.title("queue", id),
-            tag: "management")
-        var queue = answer.object
+        let answer = try await queueWithSamples(id, span: KeptCounters.span, step: KeptCounters.step)
+        var queue = answer.queue
         if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
-        return (queue, answer.samples.counters)
+        return (queue, answer.samples)
+    }
+
+    /// Like ``queueWithPast(_:)``, but without the names of the consumers' clients, which may take another request.
+    package func queueWithSamples(_ id: QueueID, span: Int, step: Int) async throws(EndpointError) -> (
+        queue: QueueInfo, samples: KeptCounters, timestamp: Int?
+    ) {
+        let query = Self.samplesQuery("lengths", "msg_rates", span: span, step: step)
+        let answer: WithSamples<QueueInfo> = try await get(
+            Self.path("queues", id) + query, Self.title("queue", id), tag: "management")
+        return (answer.object, answer.samples.counters, answer.samples.timestamp)
     }
 
     /// Reads several queues with their recent samples. The request is `GET /api/queues` with `lengths_age` and
@@ -197,6 +207,8 @@ private struct Samples: Decodable {
     ]
 
     let counters: KeptCounters
+    /// The timestamp of the newest sample in `counters`.
+    let timestamp: Int?
 
     init(from decoder: any Decoder) throws {
         let object = try decoder.container(keyedBy: Name.self)
@@ -214,6 +226,7 @@ private struct Samples: Decodable {
         let cutoff = now ?? .max
         let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > cutoff }.map(\.sample) }
         counters = KeptCounters(figures: figures).withoutPadding
+        timestamp = samplesByName.values.joined().map(\.timestamp).filter { $0 <= cutoff }.max()
     }
 
     /// The timestamp after which samples lie in the future; nil if there are no samples. A queue's gauges have one more

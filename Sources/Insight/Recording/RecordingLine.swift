@@ -79,6 +79,7 @@ struct RecordingLine: Codable {
     var probe: ProbeReading?
     var aftermath: Aftermath?
     var timeline: ClusterTimeline?
+    var flows: [QueueFlow]?
     var precision: Double?
     var events: [LoggedEvent]?
     var problems: ProblemLog?
@@ -132,6 +133,7 @@ struct RecordingEncoder {
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
         line.timeline = moment.timeline
+        line.flows = moment.flows.isEmpty ? nil : moment.flows
         line.precision = changed(\.clusterLog.precision)
         line.aftermath = changed(\.aftermath)
         addQueues(of: moment, to: &line)
@@ -223,7 +225,7 @@ struct RecordingDecoder {
         state.timeline.sampledAt = state.time
         state.detail.error = .notRecorded
         let queues = applyQueues(of: line)
-        moments.append(Moment(state: state, queues: queues, timeline: timeline))
+        moments.append(Moment(state: state, queues: queues, timeline: timeline, flows: line.flows ?? []))
     }
 
     private mutating func applyLists(of line: RecordingLine) {

@@ -12,6 +12,7 @@ package struct Moment: Sendable {
         static let problem = 1_000
         static let event = 250
         static let confirmBucket = 8
+        static let flowStep = 150
         static let queue = 48
         static let figure = 16
         static let shape = 2_000
@@ -22,6 +23,8 @@ package struct Moment: Sendable {
     var queues: [CompactQueue]
     /// What the timeline has gained since the moment before.
     package var timeline: ClusterTimeline
+    /// What has become known of the watched queues' traffic since the moment before.
+    var flows: [QueueFlow] = []
 
     /// The moment's approximate size in bytes, not counting the queue shapes that it shares with the previous moment.
     package func size(after earlier: Moment?) -> Int {
@@ -33,7 +36,8 @@ package struct Moment: Sendable {
         let confirmBytes = timeline.queues.reduce(0) { $0 + $1.confirms.count * Bytes.confirmBucket }
         let stateBytes = Bytes.base + state.rowCount * Bytes.row + state.problems.open.count * Bytes.problem
         let ageBytes = (state.problems.ages?.capacity ?? 0) * MemoryLayout<(QueueID, MessageAge)>.stride
-        return stateBytes + ageBytes + timeline.events.count * Bytes.event + confirmBytes + queueBytes
+        let flowBytes = flows.reduce(0) { $0 + $1.samples.count * Bytes.flowStep }
+        return stateBytes + ageBytes + flowBytes + timeline.events.count * Bytes.event + confirmBytes + queueBytes
     }
 }
 
@@ -98,6 +102,7 @@ package struct StateHistory: Sendable {
     package mutating func finishPendingMoment() {
         guard var state = pendingState.take() else { return }
         let timeline = state.clusterLog.excerpt(since: lastClusterLog)
+        let flows = state.clusterLog.flows.excerpt(since: lastClusterLog.flows)
         let items = state.queues.value?.items ?? []
         let earlierQueues = moments.last?.queues ?? []
         let queues = items == lastQueues ? earlierQueues : CompactQueue.compacting(items, reusing: earlierQueues)
@@ -107,7 +112,7 @@ package struct StateHistory: Sendable {
         // Only the new moment and the two before it keep their signals, which are the answers of individual nodes. Only
         // a recording in progress reads them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
-        moments.append(Moment(state: state, queues: queues, timeline: timeline))
+        moments.append(Moment(state: state, queues: queues, timeline: timeline, flows: flows))
         totalSize += size(at: moments.count - 1)
         while totalSize > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
     }
@@ -131,7 +136,8 @@ package struct StateHistory: Sendable {
 
     private func size(at index: Int) -> Int { moments[index].size(after: moments[..<index].last) }
 
-    /// Drops the moment that will be missed least. The next moment takes over its events.
+    /// Drops the moment that will be missed least. The next moment takes over its events, and the traffic that the
+    /// monitor still keeps.
     private mutating func dropLeastUsefulMoment() {
         let index = indexOfLeastUsefulMoment()
         // The size of the next moment changes too, because it depends on the moment before it.
@@ -139,6 +145,9 @@ package struct StateHistory: Sendable {
         let droppedMoment = moments.remove(at: index)
         let events = droppedMoment.timeline.events + moments[index].timeline.events
         moments[index].timeline.events = events.suffix(Self.maxEventsPerMoment)
+        var flows = droppedMoment.flows.keepingSteps { lastClusterLog.flows[queue: $0.id]?.samples[$1] != nil }
+        flows.merge(moments[index].flows)
+        moments[index].flows = flows
         totalSize += size(at: index)
     }
 
@@ -205,6 +214,7 @@ package struct StateHistory: Sendable {
         var fullState = previousState ?? moments[targetIndex].state
         clusterLog.precision = fullState.clusterLog.precision
         clusterLog.cluster = fullState.cluster
+        for moment in moments[...targetIndex] { clusterLog.flows.merge(moment.flows) }
         fullState.history = history
         fullState.clusterLog = clusterLog
         return fullState

@@ -203,7 +203,7 @@ extension ClusterTimeline.Event {
         switch kind {
         case .nodeDown: state?.level ?? .critical
         case .minority, .cut, .unavailable, .dataLost, .split: .critical
-        case .leaderLost, .mirrorLost, .drained, .restarted: .warning
+        case .leaderLost, .mirrorLost, .confined, .drained, .restarted: .warning
         case .nodeServing, .healed, .leaderElected, .promoted, .available, .caughtUp: .good
         case .nodeUp, .joined, .removed: .plain
         case .observed: state?.level ?? .critical

@@ -75,14 +75,42 @@ package enum FailoverWords {
         }
     }
 
-    /// For how long a queue had no leader, such as "under 1.4 s". If no such period is known, says whether the queue is
-    /// "up" or "down" now. It is "unknown" if the queue seems affected, but no recent response showed it without a
-    /// leader. This is shown for queues whose confirms are not measured.
+    /// For how long a queue had no leader, such as "under 1.4 s". If no such period is known, it is "none", or
+    /// "down" if the queue has no leader now. It is "unknown" if the queue seems affected, but no recent response showed
+    /// it without a leader. This is shown for queues whose confirms are not measured.
     package static func leadership(_ line: FailoverTimeline.QueueLine) -> String {
         let appearsUnaffected = line.leader != nil && line.leaderlessTime == nil
         if line.isLeaderUnknown, !appearsUnaffected { return "unknown" }
         if let time = line.leaderlessTime { return length(least: time.least, most: time.most) }
-        return line.leader == nil ? "down" : "up"
+        return line.leader == nil ? "down" : "none"
+    }
+
+    /// How long messages waited: "60 s", "40–65 s" if a part was not observed, or "over 35 s" if no end was seen.
+    package static func length(of pause: DeliveryPause) -> String {
+        guard pause.isOver else { return length(least: pause.length, most: nil) }
+        guard pause.unobserved > QueueFlow.step else { return seconds(pause.length / 1_000, .down) + " s" }
+        return length(least: pause.length, most: pause.length + pause.unobserved)
+    }
+
+    /// Sentences about why deliveries paused, when they will resume, and which setting decides that. Nil if the cause
+    /// is not known.
+    package static func cause(of pause: DeliveryPause, in log: ClusterLog, on clock: LocalClock) -> String? {
+        guard let cause = pause.cause else { return nil }
+        let node = cause.failure.begin.node
+        guard let timeout = cause.standbyTimeout else { return "its consumers were connected to \(node)." }
+        let dueAt = cause.failure.from + timeout
+        let condition =
+            if cause.failure.state != .down {
+                " once it has given up the node"
+            } else if !pause.isOver, dueAt > pause.until {
+                " (until \(clock.time(log.wallClock(at: dueAt))))"
+            } else {
+                ""
+            }
+        return
+            "its active consumer was on \(node). RabbitMQ waits \(seconds(timeout / 1_000, .up)) s for it\(condition), "
+            + "then the standby takes over. A lower consumer-disconnected-timeout is faster, "
+            + "but risks duplicates in a partition."
     }
 
     /// Formats a duration of which only the bounds are known: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".

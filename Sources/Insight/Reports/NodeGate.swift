@@ -1,4 +1,4 @@
-import WarrenBasics
+package import WarrenBasics
 import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
@@ -31,10 +31,9 @@ package struct NodeGate {
 
     private let question: Question
     private let node: String
-    /// The objections that remain, the strongest first.
-    private let objections: [StopCheck.Objection]
-    /// The objections whose risk the user has accepted.
-    private let accepted: [StopCheck.Objection]
+    private let check: StopCheck
+
+    private var objections: [StopCheck.Objection] { check.objections }
 
     package var isYes: Bool { objections.isEmpty }
     /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it "no", unless that risk is accepted.
@@ -46,20 +45,16 @@ package struct NodeGate {
     /// Answers the question from a monitor's state and its census of the queues. Muted problems and the chosen virtual
     /// host do not affect the answer.
     package init(
-        _ question: Question, node: String, accepting risks: [StopCheck.Risk], _ state: MonitorState,
-        census: Sample<ReplicaCensus>
+        _ question: Question, node: String, accepting risks: [AcceptedRisk], _ state: MonitorState,
+        census: Sample<ReplicaCensus>, clients: Sample<ClosedClients> = Sample()
     ) {
         self.question = question
         self.node = node
-        let allObjections =
-            question == .safeToStop
-            ? StopCheck(of: node, state, census: census).objections : StopCheck.lag(of: node, state, census: census)
-        func isAccepted(_ objection: StopCheck.Objection) -> Bool {
-            guard let risk = objection.risk else { return false }
-            return risks.contains(risk)
-        }
-        accepted = allObjections.filter(isAccepted)
-        objections = allObjections.filter { !isAccepted($0) }
+        check =
+            switch question {
+            case .safeToStop: StopCheck(of: node, state, census: census, clients: clients, accepting: risks)
+            case .caughtUp: StopCheck(afterRestartOf: node, state, census: census, accepting: risks)
+            }
     }
 
     /// Observes a broker until the answer is yes or the time is up.
@@ -68,18 +63,17 @@ package struct NodeGate {
     /// - Throws: The endpoint's error if it refuses the user or never answers, and `notFound` if the cluster has no
     ///   such node.
     package static func observe(
-        _ question: Question, node: String, accepting risks: [StopCheck.Risk], at endpoints: [PollingClient.Endpoint],
+        _ question: Question, node: String, accepting risks: [AcceptedRisk], clients: PolledList<ClosedClients>,
+        at endpoints: [PollingClient.Endpoint],
         times: Times,
         progress: (String) -> Void
     ) async throws -> NodeGate {
         let census = ReplicaCensus.list(around: node)
         // The stream carries each new state of the monitor, and nil for each tick of the timer.
         let (states, publish) = AsyncStream.makeStream(of: MonitorState?.self)
-        let client = PollingClient(
-            endpoints: endpoints, visible: [.overview, .nodes, .queues, .leadership, .list(census)]
-        ) {
-            publish.yield($0)
-        }
+        var resources: Set<Resource> = [.overview, .nodes, .queues, .leadership, .list(census)]
+        if question == .safeToStop { resources.insert(.list(clients)) }
+        let client = PollingClient(endpoints: endpoints, visible: resources) { publish.yield($0) }
         let polling = Task { await client.run() }
         let timer = Task {
             defer { publish.finish() }
@@ -101,7 +95,8 @@ package struct NodeGate {
             }
             state.time = client.now
             try state.requireNode(node, isWaiting: state.time < times.wait)
-            let gate = NodeGate(question, node: node, accepting: risks, state, census: state[census])
+            let gate = NodeGate(
+                question, node: node, accepting: risks, state, census: state[census], clients: state[clients])
             if gate.isYes, state.time >= times.observation { return gate }
             if gate.isOutOfTime(state, times: times) {
                 // Without capabilities, the broker has never answered.
@@ -134,7 +129,7 @@ package struct NodeGate {
                 + (objection.risk.map { " (--accept \($0.rawValue))" } ?? "")
         }
         return ["\(node) \(question.rawValue): \(answer)"] + reasons
-            + accepted.map { "  accepted: \($0.reason)" }
+            + check.accepted.map { "  accepted: \($0.reason)" } + check.notes.map { "  note: \($0)" }
     }
 
     package var document: JSONValue {
@@ -146,7 +141,8 @@ package struct NodeGate {
         }
         return .object([
             "node": .string(node), "answer": .string(answer), "reasons": .array(objections.map(json)),
-            "accepted": .array(accepted.map(json)), "error": .null,
+            "accepted": .array(check.accepted.map(json)), "notes": .array(check.notes.map(JSONValue.string)),
+            "error": .null,
         ])
     }
 
@@ -154,7 +150,7 @@ package struct NodeGate {
     package static func document(node: String, error: String) -> JSONValue {
         .object([
             "node": .string(node), "answer": "unknown", "reasons": .array([]), "accepted": .array([]),
-            "error": .string(error),
+            "notes": .array([]), "error": .string(error),
         ])
     }
 }

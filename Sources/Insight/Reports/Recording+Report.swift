@@ -112,7 +112,10 @@ private struct Report {
             table(["Node", "State", "From", "For", "Evidence"], nodeRows),
             "## Queues",
             table(
-                ["Queue", "Failure", "Without a leader or node", "Without confirms"], outages.map(\.cells),
+                [
+                    "Queue", "Failure", "Without a leader or node", "Without confirms", "Without a delivery",
+                    "Explanation",
+                ], outages.map(\.cells),
                 otherwise: noOutageText),
             "## Messages", messagesSection,
             "## Timeline", table(["Time", "Subject", "What happened"], timelineRows),
@@ -482,26 +485,69 @@ private struct Report {
             name: queue.id.name,
             cells: [
                 queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", unavailableText,
-                queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
+                queue.isMeasured ? FailoverWords.outage(queue) : "not measured", "", "",
             ],
             outage: ("\(queue.id.name) \(trouble), from \(startTime)", milliseconds))
     }
 
-    /// The periods in which polls found a watched queue unavailable, oldest first. The probe's own queues are left out.
+    /// What polls found of each watched queue, the worst first. The probe's own queues are left out.
     private var polledQueueOutages: [QueueOutage] {
-        let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
-            log.periods(of: queue).filter(reachesIntoReport).map { (name: queue.id.name, period: $0) }
+        let knownQueues = log.knownQueues
+        let ids = (knownQueues.map(\.id) + log.flows.map(\.id)).uniqued().filter {
+            !$0.name.hasPrefix(ProbeReading.prefix)
         }
-        return periods.sorted { $0.period.from < $1.period.from }.map { name, period in
-            QueueOutage(
-                name: name,
-                cells: [
-                    name, "\(startText(of: period)) on \(period.begin.node)", lengthText(of: period), "not measured",
-                ],
-                outage: (
-                    "\(name) was unavailable from \(startText(of: period)) for \(lengthText(of: period))",
-                    period.likelyLength
-                ))
+        let outages = ids.flatMap { id -> [QueueOutage] in
+            var pauses = log.deliveryPauses(of: id).filter { reachesIntoReport(until: $0.until) }
+            let periods = knownQueues.filter { $0.id == id }.flatMap(log.periods(of:)).filter(reachesIntoReport)
+            // A pause that began with the loss of the leader shares its row.
+            let leaderlessRows = periods.map { period in
+                let index = pauses.firstIndex { abs($0.from - period.from) <= DeliveryPause.minLength }
+                return outage(of: id.name, leaderless: period, pause: index.map { pauses.remove(at: $0) })
+            }
+            return leaderlessRows + pauses.map { outage(of: id.name, pause: $0) } + confinements(of: id)
+        }
+        return outages.sorted { $0.outage.milliseconds > $1.outage.milliseconds }
+    }
+
+    private func outage(of name: String, leaderless period: ClusterLog.Period, pause: DeliveryPause?) -> QueueOutage {
+        let start = startText(of: period)
+        let length = lengthText(of: period)
+        var outage: Interruption = ("\(name) was unavailable from \(start) for \(length)", period.likelyLength)
+        if let pause, pause.length > period.likelyLength { outage = self.outage(of: name, pause: pause).outage }
+        return QueueOutage(
+            name: name, cells: [name, "\(start) on \(period.begin.node)", length, ""] + cells(of: pause), outage: outage
+        )
+    }
+
+    private func outage(of name: String, pause: DeliveryPause) -> QueueOutage {
+        let start = "about " + LocalClock(offset: utcOffset).time(log.wallClock(at: pause.from))
+        let clause =
+            "the messages of \(name) waited for \(FailoverWords.length(of: pause)) without a delivery, from \(start)"
+        return QueueOutage(
+            name: name, cells: [name, start, "none seen", ""] + cells(of: pause), outage: (clause, pause.length))
+    }
+
+    /// The cells "Without a delivery" and "Explanation".
+    private func cells(of pause: DeliveryPause?) -> [String] {
+        guard let pause else { return [log.flows.isEmpty ? "not measured" : "none seen", ""] }
+        return [
+            FailoverWords.length(of: pause),
+            FailoverWords.cause(of: pause, in: log, on: LocalClock(offset: utcOffset)) ?? "",
+        ]
+    }
+
+    /// The times in which a queue was available only on the small side of a partition.
+    private func confinements(of queue: QueueID) -> [QueueOutage] {
+        log.events.filter { $0.kind == .confined && $0.isAbout(queue) }.compactMap { event in
+            guard let period = log.periods(ofNode: event.node).last(where: { $0.from <= event.at }),
+                reachesIntoReport(period)
+            else { return nil }
+            let start = startText(of: period)
+            let clause =
+                "\(queue.name) was available only through \(event.text) from \(start) for \(lengthText(of: period))"
+            return QueueOutage(
+                name: queue.name, cells: [queue.name, "\(start) on \(event.node)", "", "", "", event.words],
+                outage: (clause, period.likelyLength))
         }
     }
 
@@ -570,8 +616,11 @@ private struct Report {
     private var notMeasuredSentences: [String] {
         var gaps = ["What became of the applications' own messages: only their publishers and consumers know."]
         if let total = lastState.queues.value?.totalCount, total > lastState.watched.count {
-            gaps.append("The leaders of \((total - lastState.watched.count).grouped) queues that were not watched.")
+            gaps.append(
+                "The leaders and the traffic of \((total - lastState.watched.count).grouped) queues that were not watched."
+            )
         }
+        if log.isPolled { gaps += unmeasuredFlowSentences }
         if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
         if lastState.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
         let hasRequestedStart = requestedTimes.lowerBound.isFinite
@@ -588,6 +637,18 @@ private struct Report {
             gaps.append("Anything after \(clock(lastState.time)): the file is truncated.")
         }
         return gaps
+    }
+
+    /// What the broker's counters do not show about the watched queues.
+    private var unmeasuredFlowSentences: [String] {
+        let gaps = log.incidents.filter { reachesIntoReport(until: $0.at) }.compactMap { incident -> String? in
+            let lines = FailoverTimeline(log, width: 1, incident: incident).queues
+            let names = lines.filter { $0.flow?.delivery == .unknown && !$0.wasDown }.map(\.id.name)
+            return names.isEmpty
+                ? nil : "Some deliveries of \(escaped(names.listed)) after \(clock(logged: incident.at))."
+        }
+        let limit = Figures.wholeAge(Duration(recorded: DeliveryPause.minLength))
+        return ["The confirms of the applications' queues, and pauses of their deliveries under \(limit)."] + gaps
     }
 
     /// One sentence for each long period in which the broker reported no rates and lists.

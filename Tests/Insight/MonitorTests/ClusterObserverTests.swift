@@ -180,13 +180,13 @@ func hiddenWhileDown(isDurable: Bool) {
 func beforeFirstLook() throws {
     var watcher = Watcher()
     watcher.see(100, orders: "b", down: "a")
-    let first = FailoverTimeline(watcher.log, width: 40)
+    let first = FailoverTimeline(watcher.log, width: 40, focus: QueueID(vhost: "/", name: "orders"))
     for lane in first.lanes {
         #expect(lane.phases.dropLast().allSatisfy { $0 == nil } && lane.phases.last != .some(nil))
     }
     #expect(first.lanes.map { $0.phases.last } == [.down, .leader, .follower])
     for line in first.queues { #expect(line.leaderless.dropLast().allSatisfy { $0 == nil }) }
-    #expect(first.queues.map { $0.leaderless.last } == [false, true])
+    #expect(first.queues.map { $0.leaderless.last } == [true, false], "the worst queue comes first")
     watcher.see(101, orders: "b", down: "a")
     watcher.see(102, orders: "c", down: "b")
     let incident = FailoverTimeline(watcher.log, width: 40)
@@ -241,6 +241,6 @@ func firstPoll() {
     state.clusterLog = watcher.log
     let report = FailoverReport(state)
     #expect(report.down == ["a"] && report.incident == nil)
-    #expect(report.queues.map(\.leader) == ["b", nil])
+    #expect(report.queues.map(\.leader) == [nil, "b"])
     #expect(report.stillSafe.contains("Stopped: mail."))
 }

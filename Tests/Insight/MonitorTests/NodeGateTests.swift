@@ -1,4 +1,5 @@
 import Testing
+import WarrenBasics
 import WarrenManagementModel
 import WarrenReports
 
@@ -27,19 +28,24 @@ import WarrenReports
     /// - Parameter behind: For each node, by how many entries its member of `orders` is behind.
     private func gate(
         _ question: NodeGate.Question = .safeToStop, _ others: [QueueInfo] = [], behind: [String: Int] = [:],
-        accepting risks: [StopCheck.Risk] = [], omission: String? = nil
+        accepting risks: [String] = [], omission: String? = nil, earlierLogEnd: Int? = 9_000,
+        clients: ClosedClients? = nil
     ) -> NodeGate {
         let replicas = ["a", "b", "c"].map { node in
             var replica = ReplicaStatus(node: node)
             replica.state = behind[node] == nil && node != "c" ? "leader" : "follower"
-            replica.lastLogIndex = 9_000 - (behind[node] ?? 0)
+            replica.lastLogIndex = 9_000
+            replica.lastWritten = 9_000 - (behind[node] ?? 0)
             return replica
         }
+        var status = QueueLeadership(Self.orders, replicas: replicas)
+        status.earlierLogEnd = earlierLogEnd
         let census = ReplicaCensus(
-            queues: [Self.orders] + others, statuses: [QueueLeadership(Self.orders, replicas: replicas)],
+            queues: [Self.orders] + others, statuses: [status],
             unverified: [], omission: omission)
         return NodeGate(
-            question, node: "a", accepting: risks, state, census: Sample(value: census, sampledAt: state.time))
+            question, node: "a", accepting: risks.compactMap(AcceptedRisk.init), state,
+            census: Sample(value: census, sampledAt: state.time), clients: Sample(value: clients))
     }
 
     @Test("it says yes if every queue of the node keeps a majority that has caught up")
@@ -53,7 +59,7 @@ import WarrenReports
         #expect(gate().isYes)
         tell([], down: ["b"])
         #expect(
-            gate(accepting: StopCheck.Risk.allCases).lines == [
+            gate(accepting: AcceptedRisk.Kind.allCases.map(\.rawValue)).lines == [
                 "a safe to stop: no", "  no: orders would have no majority",
             ])
     }
@@ -81,7 +87,7 @@ import WarrenReports
         let refused = gate(.safeToStop, [log])
         #expect(refused.lines.first == "a safe to stop: unknown")
         #expect(refused.lines[1].hasSuffix("'rabbitmq-streams stream_status' does (--accept unverified-streams)"))
-        #expect(gate(.safeToStop, [log], accepting: [.unverifiedStreams]).isYes)
+        #expect(gate(.safeToStop, [log], accepting: ["unverified-streams"]).isYes)
     }
 
     @Test("accepting that queues are unavailable does not accept that others are lost")
@@ -90,17 +96,68 @@ import WarrenReports
         replies.durable = false
         let queues = [.placed("mail", on: ["a"]), replies]
         #expect(
-            gate(.safeToStop, queues, accepting: [.unavailableQueues]).lines == [
+            gate(.safeToStop, queues, accepting: ["unavailable-queues"]).lines == [
                 "a safe to stop: no",
                 "  unavailable: replies would be lost (exclusive or not durable) (--accept transient-queues)",
                 "  accepted: mail would be unavailable until it is back",
             ])
     }
 
+    @Test(
+        "a member has caught up once it has written what the leader had at the reading before, and not one entry less")
+    func earlierLogEnd() {
+        #expect(gate(behind: ["b": 5_000], earlierLogEnd: 4_000).isYes)
+        #expect(gate(behind: ["b": 1]).lines.first == "a safe to stop: wait")
+        #expect(
+            gate(behind: ["b": 1], earlierLogEnd: nil).lines == [
+                "a safe to stop: unknown", "  unknown: the members of orders have been read only once",
+            ])
+    }
+
+    @Test("a risk that is accepted for some names still stops the script for a new queue")
+    func acceptedNames() {
+        let queues: [QueueInfo] = [.placed("mail.eu", on: ["a"]), .placed("scratch", .quorum, on: ["a"])]
+        #expect(
+            gate(.safeToStop, queues, accepting: ["unavailable-queues=mail.*", "transient-queues=scratch"]).lines == [
+                "a safe to stop: no",
+                "  unavailable: scratch would be unavailable until it is back (--accept unavailable-queues)",
+                "  accepted: mail.eu would be unavailable until it is back",
+            ])
+        #expect(
+            gate(.safeToStop, queues, accepting: ["unavailable-queues=mail.*", "unavailable-queues=scratch"]).isYes)
+    }
+
+    @Test("an unknown risk or an empty name is refused", arguments: ["", "=", "mail", "deleted-queues="])
+    func badRisk(text: String) { #expect(AcceptedRisk(text) == nil) }
+
+    @Test("an auto-delete queue on another node matters only if it holds messages and may lose its last consumer")
+    func autoDelete() {
+        var feed = QueueInfo.placed("feed", on: ["b"])
+        feed.autoDelete = true
+        feed.messages = 500
+        let deleting = ClosedClients(deletedQueues: [feed.id])
+        func answer(_ clients: ClosedClients?) -> String { gate(.safeToStop, [feed], clients: clients).lines[0] }
+        #expect(answer(deleting) == "a safe to stop: no")
+        #expect(answer(nil) == "a safe to stop: unknown")
+        #expect(answer(ClosedClients(undecidedQueues: ["feed"])) == "a safe to stop: unknown")
+        #expect(answer(ClosedClients()) == "a safe to stop: yes")
+        feed.messages = 0
+        #expect(answer(deleting) == "a safe to stop: yes")
+    }
+
+    @Test("an alarm on a peer is named, and does not change the answer")
+    mutating func peerAlarm() {
+        var peer = NodeInfo(name: "b")
+        peer.diskFreeAlarm = true
+        state.nodes.value = [peer]
+        #expect(
+            gate().lines == ["a safe to stop: yes", "  note: b has a disk alarm, which blocks publishers on all nodes"])
+    }
+
     @Test("what the user may not read is unknown, whatever is accepted")
     func closedVhost() {
         #expect(
-            gate(accepting: StopCheck.Risk.allCases, omission: "vhost shop is closed").lines.first
+            gate(accepting: AcceptedRisk.Kind.allCases.map(\.rawValue), omission: "vhost shop is closed").lines.first
                 == "a safe to stop: unknown")
     }
 

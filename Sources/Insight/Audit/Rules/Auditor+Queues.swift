@@ -264,8 +264,8 @@ extension Auditor {
         ]
         settings.merge(atLeastOnceSettings(for: queue) ?? [:]) { _, new in new }
         let policySteps = addingPolicySettings(settings, to: queue)
-        return policySteps.isEmpty
-            ? [] : addingSafeQueue(target, maxBytes: queue.dropsHead ? overflowBudget : nil) + policySteps
+        guard !policySteps.isEmpty else { return [] }
+        return addingSafeQueue(target, maxBytes: queue.dropsHead ? overflowBudget : nil) + policySteps
     }
 
     /// The policy settings for at-least-once dead-lettering. Nil if a policy cannot enable it for this queue, or if the

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
 /// A condition under which a queue gives up messages. A change is judged by comparing these before and after it,
-/// whichever argument or policy they come from.
+/// so arguments and policies are treated alike.
 package struct LossCondition: Hashable, Comparable, Sendable {
     /// Each case names the unit of the ``threshold``.
     enum Kind: Comparable, Sendable {

@@ -33,9 +33,12 @@ struct SideEffectFinder {
     /// all changes are known.
     var closedConnections: [ConnectionInfo] = []
     private var convertedQueues: [QueueID] = []
+    /// The queues that get back the messages that the closed connections have not acknowledged.
+    private(set) var requeuingQueues: [QueueID] = []
     /// The new ready counts and the new rules of the queues that the changes affect.
     private var readyCounts: [QueueID: Int] = [:]
     private var newRules: [QueueID: QueueRules] = [:]
+    private var findsExclusiveQueues = true
     private var batches: [Batch] = []
     /// The routes that were followed already, because thousands of queues may share one dead-letter exchange.
     private var knownTargets: [Batch: [QueueID]] = [:]
@@ -55,6 +58,16 @@ struct SideEffectFinder {
         try findSendersToDeletedExchanges()
         try findForwardersOfDeletedObjects()
         try findForwardersWithoutRoute()
+    }
+
+    /// Computes the ``effects`` of closing all connections to a node. Its exclusive queues are left out, because they
+    /// end with the node anyway.
+    /// - Throws: The first part of the topology that is needed but has not been read.
+    init(stopping node: String, in topology: TopologyExcerpt) throws(Part) {
+        self.topology = topology
+        findsExclusiveQueues = false
+        try close(topology.connections().filter { $0.node == node })
+        try deliverBatches()
     }
 
     /// Records one change in ``edits``, with its immediate effects. Effects that depend on the other changes, such as
@@ -230,8 +243,12 @@ struct SideEffectFinder {
         // `cancelConsumers` has added the queues that go with the connections to these two lists.
         try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
         for (id, consumers) in cancelledByQueue {
-            if !edits.deletedQueues.contains(id) { try warnOfDeliveries(to: consumers, from: id) }
-            try requeue(heldBy: consumers.filter { $0.ackRequired != false }, in: id)
+            let acknowledgingConsumers = consumers.filter { $0.ackRequired != false }
+            if !edits.deletedQueues.contains(id) {
+                try warnOfDeliveries(to: consumers, from: id)
+                if acknowledgingConsumers.contains(where: { $0.active != false }) { requeuingQueues.append(id) }
+            }
+            try requeue(heldBy: acknowledgingConsumers, in: id)
         }
     }
 
@@ -245,7 +262,7 @@ struct SideEffectFinder {
         let vhostConsumers = try topology.consumers(in: vhost)
         if vhostConsumers == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
         let consumersByQueue = Dictionary(grouping: vhostConsumers ?? [], by: \.queue)
-        for queue in try topology.queues(in: vhost) {
+        for queue in try topology.queues(in: vhost) where findsExclusiveQueues || queue.exclusive != true {
             let queueConsumers = consumersByQueue[queue.id] ?? []
             let cancelledConsumers = queueConsumers.filter { consumer in
                 guard let connectionName = consumer.channelDetails?.connectionName else { return false }

@@ -52,7 +52,7 @@ struct SideEffectReader {
 
     /// Returns the result of `question`. Whenever it throws a missing part of the topology, this reads that part from
     /// the broker and asks again.
-    private mutating func answer<Value>(_ question: (TopologyExcerpt) throws(TopologyExcerpt.Part) -> Value)
+    mutating func answer<Value>(_ question: (TopologyExcerpt) throws(TopologyExcerpt.Part) -> Value)
         async throws(EndpointError) -> Value
     {
         while true {

@@ -24,6 +24,9 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var isServing: Bool { state.isServing }
     /// Whether the node is known not to serve clients.
     package var isAway: Bool { state.isAway }
+
+    /// Whether the node runs, but does not reach a majority of the nodes.
+    package var isApart: Bool { state == .cutOff || state == .minority }
 }
 
 /// The current state of each node of a cluster, and which nodes can reach each other.
@@ -89,20 +92,19 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// The sides of a network partition, as groups of node names, the smallest first. Empty if there is no partition,
     /// or if its sides are not known.
     package var sides: [[String]] {
-        func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func canReach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
             // Unless each node is asked individually, the cut links are the only evidence.
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
-            guard isApart(one) == isApart(other) else { return false }
+            guard one.isApart == other.isApart else { return false }
             // Two nodes of the majority reach each other. Two nodes that are both apart from the majority are assumed
             // to do so too, unless `one` reports that it cannot reach `other`.
-            return !isApart(one) || contacts[one.name]?.reaches[other.name] != false
+            return !one.isApart || contacts[one.name]?.reaches[other.name] != false
         }
         // If only one observer reports that a node is apart, the link between those two may merely be cut.
-        let restsOnOneObserver = nodes.contains { isApart($0) && $0.seenFrom != nil }
-        guard nodes.contains(where: isApart), !restsOnOneObserver else { return [] }
+        let restsOnOneObserver = nodes.contains { $0.isApart && $0.seenFrom != nil }
+        guard nodes.contains(where: \.isApart), !restsOnOneObserver else { return [] }
         var sides: [[ClusterNode]] = []
-        for node in nodes where node.isServing || isApart(node) {
+        for node in nodes where node.isServing || node.isApart {
             let sideIndex = sides.firstIndex { side in side.allSatisfy { canReach($0, node) } }
             if let sideIndex { sides[sideIndex].append(node) } else { sides.append([node]) }
         }

@@ -75,6 +75,8 @@ package struct ClusterLog: Hashable, Sendable {
     package var cluster = Cluster()
     /// The watched queues, in the order in which the latest response listed them.
     package private(set) var queues: [Queue] = []
+    /// The traffic of the queues that are or were watched. Only a polled log has any.
+    package var flows: [QueueFlow] = []
     /// The events, oldest first.
     package private(set) var events: [ClusterTimeline.Event] = []
     /// Whether old events have had to make room for new ones.
@@ -275,6 +277,7 @@ package struct ClusterLog: Hashable, Sendable {
         wallClock = newer.wallClock
         cluster = newer.cluster
         clients = newer.clients
+        flows = newer.flows
         merge(newer.events)
         for index in queues.indices {
             guard let newerQueue = newer.queues.first(where: { $0.id == queues[index].id }) else { continue }

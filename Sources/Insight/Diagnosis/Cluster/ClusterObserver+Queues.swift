@@ -27,12 +27,19 @@ extension ClusterObserver {
         var leader: (node: String, term: Int?)?
         /// Whether the last event that was logged for this queue says that it has no leader.
         var isLoggedAsLeaderless = false
+        /// The members on the small side of a partition, if they are the queue's majority. Otherwise empty.
+        var smallSide: [String] = []
+        var isLoggedAsConfined = false
         /// How many reports in a row have named no leader.
         var leaderlessReports = 0
         /// The newest Raft term: its number, when it was last seen, and the time range in which it began, if known.
         var term: (number: Int, seenAt: Double, began: ClosedRange<Double>?)?
+        /// The end of the leader's log in a recent report. The members must have reached it after `maxWriteTime`.
+        var logMark: (index: Int?, at: Double)?
     }
 
+    /// A member with a working disk has written an entry this long after its leader got it.
+    private static let maxWriteTime: Milliseconds = 1_000
     /// The maximum age of the leader information in the broker's list of queues.
     private static let listAge: Milliseconds = 10_000
     /// A list that took this long has been stalled, and is ignored.
@@ -46,6 +53,7 @@ extension ClusterObserver {
         queues.map { watched in
             var queue = watched.report
             queue.online.removeAll { name in
+                guard watched.smallSide.isEmpty else { return !watched.smallSide.contains(name) }
                 guard let node = cluster[name] else { return false }
                 return isAway(node, for: watched.report)
             }
@@ -95,7 +103,8 @@ extension ClusterObserver {
         // The entry may be up to `listAge` old, and must not replace a report that could be newer.
         let isNewerThanLastReport = from - Self.listAge >= queue.reportedAt.lowerBound
         let wasStalled = log.now - from >= Self.maxListDelay
-        guard isNewerThanLastReport, !wasStalled else { return false }
+        // The large side of a partition lists the queues of the small side as down.
+        guard isNewerThanLastReport, !wasStalled, queue.smallSide.isEmpty else { return false }
         guard report.isReplicated else { return true }
         // If the leader's node has just changed its state, the list may not show the resulting election yet. If the
         // list names no leader, the same is true of a change of any node.
@@ -109,12 +118,18 @@ extension ClusterObserver {
         guard let index = queues.firstIndex(where: { $0.report.id == id }) else { return }
         let isUpToDate = from >= observationLostAt && from >= queues[index].reportedAt.lowerBound
         guard isUpToDate else { return }
-        // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
-        // unreachable nodes are marked as unavailable, so that a node's failure is logged before its effect on the
-        // queue.
-        guard isConclusive(members) else { return }
+        // In a partition, only the side with the queue's majority knows the leader. Also wait until the unreachable
+        // nodes are marked as unavailable, so that a node's failure is logged before its effect on the queue.
+        let smallSide = queues[index].smallSide
+        let reachesSmallSide = Set(members.filter(\.isUp).map(\.node)).isSuperset(of: smallSide)
+        guard smallSide.isEmpty ? isConclusive(members) : reachesSmallSide else { return }
         var report = queues[index].report
         report.apply(members)
+        let mark = queues[index].logMark
+        if from - (mark?.at ?? -.infinity) >= Self.maxWriteTime {
+            report.earlierLogEnd = mark?.index
+            queues[index].logMark = (report.logEnd, log.now)
+        }
         if let term = report.term { record(terms: [id: term], from: from) }
         store(report, at: index, validFrom: from)
         updateQueues()
@@ -187,6 +202,7 @@ extension ClusterObserver {
     /// Determines a queue's status from its last report and the states of its nodes. If too many of those nodes are
     /// unavailable, the queue is down whatever the report says, and the node that failed last is the cause.
     private func status(of queue: WatchedQueue) -> Judgement {
+        guard queue.smallSide.isEmpty else { return status(onSmallSide: queue) }
         let report = queue.report
         let nodes = report.members.compactMap { cluster[$0] }
         let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { ($0.since ?? 0) < ($1.since ?? 0) }
@@ -198,6 +214,56 @@ extension ClusterObserver {
             return Judgement(status: .down, cause: cause, seenAt: seenAt)
         }
         return report.isReplicated ? status(ofReplicated: queue, on: nodes) : status(ofUnreplicated: queue, on: nodes)
+    }
+
+    /// The queue's members on the small side of a partition, if they are its majority and may reach each other.
+    private func smallSide(of queue: WatchedQueue) -> [String] {
+        let report = queue.report
+        let nodes = report.members.compactMap { cluster[$0] }
+        guard report.isReplicated else { return nodes.filter { $0.state == .cutOff }.map(\.name) }
+        guard report.needsMajority, nodes.contains(where: \.isApart) else { return [] }
+        func isMissed(_ node: ClusterNode, by peers: [ClusterNode]) -> Bool {
+            peers.contains { cluster.contacts[$0.name]?.reaches[node.name] == false }
+        }
+        // The nodes of a side are found to be cut off one after another, and they also return one after another.
+        let side = nodes.filter { node in
+            guard node.state == .running else { return node.isApart }
+            return queue.smallSide.contains(node.name) || isMissed(node, by: cluster.nodes.filter(\.isServing))
+        }
+        let isConnected = !side.contains { isMissed($0, by: side) }
+        return side.count * 2 > report.members.count && isConnected ? side.map(\.name) : []
+    }
+
+    /// The status of a queue whose majority is on the small side of a partition. It goes on serving the clients there,
+    /// but only a report from that side shows the leader of a replicated queue.
+    private func status(onSmallSide queue: WatchedQueue) -> Judgement {
+        let report = queue.report
+        guard report.isReplicated else { return Judgement(status: .led(by: queue.smallSide[0])) }
+        let firstApart = queue.smallSide.compactMap { cluster[$0] }.first(where: \.isApart)
+        let reportedAt = queue.reportedAt.lowerBound
+        let isFromSide = !report.replicas.isEmpty && reportedAt >= firstApart?.since ?? 0
+        guard let leader = report.leader else {
+            return isFromSide ? Judgement(status: .electing, seenAt: reportedAt) : Judgement(status: .unknown)
+        }
+        if isFromSide { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
+        return queue.smallSide.contains(leader)
+            ? Judgement(status: .unknown) : Judgement(status: .electing, cause: firstApart)
+    }
+
+    /// Logs that a queue is available only on the small side, once for each partition.
+    private mutating func logConfinement(at index: Int) {
+        let queue = queues[index]
+        if queue.smallSide.isEmpty { queues[index].isLoggedAsConfined = false }
+        guard case .led(let leader) = queue.status, queue.smallSide.contains(leader), !queue.isLoggedAsConfined,
+            let node = cluster[leader], node.isApart
+        else { return }
+        queues[index].isLoggedAsConfined = true
+        let id = queue.report.id
+        let side = cluster.sides.first { $0.contains(leader) } ?? queue.smallSide
+        let event = Event(
+            at: node.since ?? log.now, notBefore: node.notBefore, kind: .confined, node: leader, vhost: id.vhost,
+            queue: id.name, text: side.listed)
+        appendInOrder(event, about: id)
     }
 
     /// The status of a queue that lives on a single node, given that this node is not known to be unavailable.
@@ -258,7 +324,11 @@ extension ClusterObserver {
 
     /// Determines the status of each watched queue again, logs the changes, and copies the queues into the log.
     mutating func updateQueues() {
-        for index in queues.indices { update(at: index, to: status(of: queues[index])) }
+        for index in queues.indices {
+            queues[index].smallSide = smallSide(of: queues[index])
+            update(at: index, to: status(of: queues[index]))
+            logConfinement(at: index)
+        }
         let entries = zip(queues, leaderships).map { watched, queue in
             var entry = ClusterTimeline.Queue(
                 vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
@@ -272,7 +342,7 @@ extension ClusterObserver {
     }
 
     /// Describes why a queue has no majority. If most members are cut off, the text says that rather than calling them
-    /// down, because they may still form a majority for the clients on their side.
+    /// down.
     private func lossOfMajority(among members: [String]) -> String {
         let states = members.compactMap { cluster[$0]?.state }
         let cutOffCount = states.count { $0 == .cutOff || $0 == .minority }
@@ -294,12 +364,14 @@ extension ClusterObserver {
         let mayBeAnotherLoss = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
-        if case .led = new.status { queue.ledAt = queue.seenAt }
+        if case .led(let leader) = new.status {
+            queue.ledAt = queue.seenAt
+            queue.leader = (leader, old.report.term ?? old.term?.number)
+        }
         guard new.status != old.status || mayBeAnotherLoss else { return }
         var event = baseEvent(for: old, becoming: new)
         switch new.status {
         case .led(let leader):
-            queue.leader = (leader, old.report.term)
             queue.isLoggedAsLeaderless = false
             let hasLeaderChanged = old.leader != nil && old.leader?.node != leader
             guard old.isLoggedAsLeaderless || hasLeaderChanged else { return }
@@ -339,12 +411,19 @@ extension ClusterObserver {
     private func describeNewLeader(_ leader: String, of old: WatchedQueue, in event: inout Event) {
         let report = old.report
         // A leader that regains its majority continues without an election.
-        let mayHaveNewTerm = report.term == nil || report.term != old.leader?.term
-        let isElected = report.isReplicated && mayHaveNewTerm
-        event.kind = isElected ? .leaderElected : .available
+        let hasNewTerm = (report.term ?? .min) > (old.leader?.term ?? .max)
+        let hasMoved = old.leader != nil && old.leader?.node != leader
+        let isElected = hasNewTerm || hasMoved
+        event.kind = report.isReplicated && isElected ? .leaderElected : .available
         event.node = leader
         event.term = report.term
         event.notBefore = event.notBefore ?? old.seenAt
+        // A starting node takes clients before it is seen to be in service.
+        if old.status == .down, let start = log.periods(ofNode: leader).last, start.state == .starting,
+            start.end?.at == event.at
+        {
+            event.notBefore = min(event.earliest, start.begin.earliest)
+        }
         // If the leader's term was seen to begin after the old status was last confirmed, that dates the election more
         // precisely.
         let oldStatusSeenAt = old.seenAt ?? 0

@@ -140,6 +140,9 @@ package struct ClusterObserver: Sendable {
     /// Records one answer of one node, and logs the changes that it shows.
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= observationLostAt else { return }
+        if case .heartbeat(let answer) = signal.answer, !signal.isAnswered, cluster[signal.node] != nil {
+            log.cluster.contacts[signal.node, default: Cluster.Contact()].heartbeat = answer
+        }
         // A failed request says nothing about its node while no node answers, because the console may be offline.
         let hasAnyNodeAnsweredLately = heardAt != nil
         guard signal.isAnswered || hasAnyNodeAnsweredLately else { return }
@@ -183,12 +186,14 @@ package struct ClusterObserver: Sendable {
         forgetClusterFindings()
     }
 
-    /// Resets all that is known about the cluster, except for its nodes and how they are polled.
+    /// Resets all that is known about the cluster, except for its nodes, how they are polled, and how that fails.
     private mutating func forgetClusterFindings() {
         let nodes = cluster.nodes
         let isAsked = isAsked
         let hasAllNodes = cluster.hasAllNodes
+        let failedContacts = cluster.contacts.filter { [.refused, .silent].contains($0.value.heartbeat) }
         log.cluster = Cluster()
+        log.cluster.contacts = failedContacts.mapValues { Cluster.Contact(heartbeat: $0.heartbeat) }
         log.cluster.nodes = nodes
         log.cluster.isAsked = isAsked
         log.cluster.hasAllNodes = hasAllNodes

@@ -47,6 +47,7 @@ extension ClusterTimeline.Event {
         case .promoted: phrase = "mirror \(node) promoted"
         case .unavailable: phrase = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
         case .available: phrase = "back on \(node)"
+        case .confined: return "available only through \(text); no other node has its new messages"
         case .caughtUp: phrase = queue == nil ? "has caught up" : "\(node) has caught up"
         case .mirrorLost: phrase = "continues without mirror \(node)"
         case .dataLost: phrase = "\(node) has lost its data, starts empty"

@@ -77,6 +77,11 @@ extension ClusterLog {
         restarts(in: incident).first { queue.members == [$0.node] }
     }
 
+    /// The last event since `time` in which a partition confined a queue to its small side.
+    package func confinement(of queue: QueueID, since time: Milliseconds) -> ClusterTimeline.Event? {
+        events.last { $0.kind == .confined && $0.at >= time && $0.isAbout(queue) }
+    }
+
     /// Whether a queue is down now, or has been down since an incident began. A queue is down if no member can take
     /// over, so an election does not count.
     package func wasDown(_ queue: Queue, after incident: Incident?) -> Bool {

@@ -583,12 +583,17 @@ extension NodeEvidence {
                     let inquiry = LinkInquiry(
                         pair: pair, isAlreadyCut: isAlreadyCut, isList: isList, misses: misses, now: now)
                     guard let times = cutShownByReports(from: node, to: other, inquiry) else { continue }
+                    let sinceReturn = times.seenAt - max(node.since ?? -.infinity, other.since ?? -.infinity)
+                    guard isAlreadyCut || sinceReturn > Self.rejoinTime else { continue }
                     if times.seenAt > (cuts[pair]?.seenAt ?? -.infinity) { cuts[pair] = times }
                 }
             }
         }
         return cuts
     }
+
+    /// A node that returns reconnects to its peers one after another within this time, so a miss proves no cut yet.
+    private static let rejoinTime: Milliseconds = 5_000
 
     /// The times of the first and of the latest evidence that a link is cut.
     private typealias Sightings = (since: Double, seenAt: Double)

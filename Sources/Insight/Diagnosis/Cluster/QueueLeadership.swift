@@ -2,9 +2,6 @@ package import WarrenManagementModel
 
 /// The leader of a queue and the state of its members at one moment.
 package struct QueueLeadership: Hashable, Sendable, Codable {
-    /// A member has caught up if it is at most this many log entries behind. Under load, every follower lags a little.
-    private static let maxLagEntries = 1_000
-
     package var id: QueueID
     /// "classic", "quorum" or "mirrored".
     package var type: QueueType
@@ -20,6 +17,10 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     package var term: Int?
     /// The state that each member reports of itself; empty if the broker does not tell.
     package var replicas: [ReplicaStatus] = []
+
+    /// The end of the leader's log in an earlier reading; nil if this is the first. Under load, every member is a few
+    /// entries behind the present end, so only an earlier one tells a working disk from a stalled one.
+    package var earlierLogEnd: Int?
 
     /// Combines the queue's own state and that of its members.
     package init(_ queue: QueueInfo, replicas: [ReplicaStatus] = []) {
@@ -64,24 +65,47 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether it works only while most of its members are up.
     var needsMajority: Bool { type.needsMajority }
 
-    /// The members that are running, are voters and are at most `maxLagEntries` behind the leader. A member that does
-    /// not report its membership or its log is assumed to qualify.
+    /// The index of the last entry in the leader's log, or in the longest log if there is no leader.
+    var logEnd: Int? {
+        replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
+    }
+
+    /// The members that are running and take part in elections. Brokers without non-voters report no membership.
+    package var voters: [String] {
+        online.filter { node in (replicas.first { $0.node == node }?.membership ?? "voter") == "voter" }
+    }
+
+    /// The voters that have written the leader's log to disk, up to ``earlierLogEnd`` or to its present end. If no
+    /// member reports its log, all voters qualify.
     package var caughtUp: [String] {
-        let laggingNodes = lag.filter { $0.entries > Self.maxLagEntries }.map(\.node)
-        return online.filter { node in
-            let membership = replicas.first { $0.node == node }?.membership ?? "voter"
-            return membership == "voter" && !laggingNodes.contains(node)
+        guard let logEnd else { return voters }
+        let target = min(logEnd, earlierLogEnd ?? logEnd)
+        return voters.filter { node in
+            replicas.contains { $0.node == node && ($0.lastWritten ?? .min) >= target }
         }
     }
 
+    /// Whether a voter is behind in a first reading, which may be due only to the entries that are on their way.
+    package var needsSecondReading: Bool { earlierLogEnd == nil && caughtUp != voters }
+
     /// How many log entries each member is behind the leader. Members that do not report their log are left out.
     package var lag: [(node: String, entries: Int)] {
-        let newestIndex =
-            replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
-        guard let newestIndex else { return [] }
+        guard let newestIndex = logEnd else { return [] }
         return replicas.compactMap { replica -> (node: String, entries: Int)? in
             guard let lastIndex = replica.lastWritten ?? replica.lastLogIndex else { return nil }
             return (replica.node, max(0, newestIndex.saturating(minus: lastIndex)))
+        }
+    }
+}
+
+extension [QueueLeadership] {
+    /// These readings, with the ``QueueLeadership/earlierLogEnd`` of each taken from the readings before them.
+    package func following(_ earlier: [QueueLeadership]) -> [QueueLeadership] {
+        let earlierByQueue = Dictionary(earlier.map { ($0.id, $0) }) { $1 }
+        return map { reading in
+            var reading = reading
+            reading.earlierLogEnd = earlierByQueue[reading.id]?.logEnd
+            return reading
         }
     }
 }

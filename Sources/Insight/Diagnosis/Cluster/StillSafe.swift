@@ -8,6 +8,8 @@ package struct StillSafe: Sendable {
     package let total: Int
     /// Queues that cannot serve clients: their only node, or too many of their members, are down.
     private var stopped: [String] = []
+    /// Queues without replicas on the small side of a partition, where they go on serving clients.
+    private var cutOff: [String] = []
     /// Those of the stopped queues that have lost their majority.
     package private(set) var inMinority: [String] = []
     /// Replicated queues that one more failure would stop.
@@ -42,10 +44,14 @@ package struct StillSafe: Sendable {
             let isHomeAway =
                 !queue.isReplicated && queue.leader == nil
                 && !queue.members.contains { log.cluster[$0]?.isServing == true }
-            let online = queue.isReplicated ? queue.online : queue.members
+            // Safety is judged for the clients on the large side of a partition.
+            let online = queue.isReplicated ? queue.online.filter { cluster[$0]?.isApart != true } : queue.members
+            let isOnSmallSide =
+                online != queue.online
+                && QueueLeadership.isMinority(type: queue.type, online: online, of: queue.members)
             add(
                 queue.id.name, queue.type, members: queue.members, online: isHomeAway ? [] : online,
-                isInMinority: queue.isInMinority)
+                isInMinority: queue.isInMinority || isOnSmallSide)
         }
         let watchedIDs = Set(log.queues.map(\.id))
         for queue in listed where queue.exclusive != true && !watchedIDs.contains(queue.id) {
@@ -82,7 +88,9 @@ package struct StillSafe: Sendable {
         if isInMinority { inMinority.append(name) }
         if type == .stream, members.count > 1 { streams.append(name) }
         let requiredMembers = type.needsMajority ? members.count / 2 + 1 : 1
-        if online.count < requiredMembers {
+        if members.count == 1, cluster[homeNode]?.state == .cutOff {
+            cutOff.append(name)
+        } else if online.count < requiredMembers {
             stopped.append(name)
         } else if type == .classic, members.count == 1 {
             unreplicated.append((name, homeNode))
@@ -152,7 +160,8 @@ package struct StillSafe: Sendable {
         }
         let verdict = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")
         let stoppedQueues = isFull && !stopped.isEmpty ? "Stopped: \(stopped.listed)." : nil
-        return [verdict, stoppedQueues, outlook(isFull: isFull)].compactMap { $0 }.joined(separator: " ")
+        let cutOffQueues = isFull && !cutOff.isEmpty ? "Cut off: \(cutOff.listed)." : nil
+        return [verdict, stoppedQueues, cutOffQueues, outlook(isFull: isFull)].compactMap { $0 }.joined(separator: " ")
     }
 
     /// What one more failure would do.

@@ -54,7 +54,7 @@ final class Facts {
     }
 
     /// Whether the broker counts publishes and deliveries at all.
-    var hasCounters: Bool { observed.overview?.statisticsDisabled != true && observed.overview?.ratesMode != "none" }
+    var hasCounters: Bool { observed.overview?.countsMessages != false }
 
     /// The open problem of this kind and subject, if any. A rule may use a lower threshold for a problem that is
     /// already open, so that the problem does not flap.

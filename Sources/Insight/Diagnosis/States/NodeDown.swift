@@ -74,10 +74,11 @@ struct NodeDown: ProblemRule {
         if hasMajority {
             let quorumOutlook =
                 away > 1
-                ? "A quorum queue continues only if most of its members are on the other nodes."
-                : "Quorum queues continue with their other members."
+                ? "The other nodes serve a quorum queue only if they have most of its members."
+                : "Quorum queues elect leaders among their other members."
             if node.state == .draining { return quorumOutlook }
-            return quorumOutlook + " Classic queues on this node are unavailable."
+            return quorumOutlook + " Its classic queues are unavailable to clients of other nodes."
+                + " Deliveries may pause where it had the consumers; the Failover panel shows that."
         }
         // Nodes in an unknown state may still make up a majority.
         let hasLostMajority = away * 2 >= nodes

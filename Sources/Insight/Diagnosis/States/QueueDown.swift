@@ -10,6 +10,8 @@ struct QueueDown: ProblemRule {
     let state: String
     let nodes: [String]
     let hasDownNode: Bool
+    /// Its nodes on the small side of a partition, if they are its majority.
+    let smallSide: [String]?
 
     /// On LavinMQ, an operator can pause the deliveries of a queue.
     private var isPaused: Bool { state == "paused" }
@@ -18,6 +20,7 @@ struct QueueDown: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let downNodes = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
+        let cutOffNodes = Set(facts.observed.nodes.filter { $0.state == .cutOff }.map(\.name))
         // A request that was delayed can show queues as down after their node has come back.
         let lastNodeReturn =
             facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
@@ -38,7 +41,10 @@ struct QueueDown: ProblemRule {
             let isDoubtful = queue.state == "minority" && !isExplained && !isAlreadyOpen
             if isDoubtful, mayHaveResumed || isFirstReading { return nil }
             let downMembers = nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) }
-            let cause = Self(state: queue.state ?? "", nodes: nodes, hasDownNode: !downMembers.isEmpty)
+            let cutOffMembers = nodes.filter(cutOffNodes.contains)
+            let cause = Self(
+                state: queue.state ?? "", nodes: nodes, hasDownNode: !downMembers.isEmpty,
+                smallSide: cutOffMembers.count * 2 > nodes.count ? cutOffMembers : nil)
             return cause.detection(
                 cause.isPaused ? .warning : .critical, .queue(queue.id), with: downMembers, lasted: 0)
         }
@@ -57,6 +63,7 @@ struct QueueDown: ProblemRule {
 
     var summary: String {
         if isPaused { return "paused: it accepts messages, but delivers none" }
+        if let smallSide { return "cut off: reachable only on the side of \(smallSide.listed)" }
         return state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)"
     }
     var evidence: [String] {
@@ -64,12 +71,16 @@ struct QueueDown: ProblemRule {
     }
     var outlook: String? {
         if isPaused { return "Its backlog grows until it is resumed." }
+        if smallSide != nil {
+            return "Clients on that side may still use it. No other node has its new messages, so keep that data."
+        }
         if hasFailed { return "Nothing can be published to it or consumed from it until it is started again." }
         return
             "Nothing can be published to it or consumed from it until its node, or a majority of its members, is back."
     }
     var remedies: [Remedy] {
         if isPaused { return [Remedy("Resume it on the broker's management page, or with lavinmqctl resume_queue.")] }
+        if smallSide != nil { return [Remedy("Repair the network between the nodes.")] }
         return [Remedy(hasFailed ? "Find the cause in the broker's log." : "Bring its nodes back.")]
     }
 }

@@ -50,6 +50,7 @@ struct ClusterWatch: Sendable {
     /// Builds the cluster log from polled answers. It is not used for an endpoint that records a timeline itself.
     private var observer = ClusterObserver()
     private var nodeWatch: NodeWatch
+    private var flowWatch = FlowWatch()
     private var formerLeaders = FormerLeaders()
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
@@ -81,6 +82,9 @@ struct ClusterWatch: Sendable {
 
     /// The number of questions about the nodes that were sent to an endpoint and are still unanswered.
     func openQuestions(to endpoint: Int) -> Int { nodeWatch.openQuestions(to: endpoint) }
+
+    /// How far back the next reading of a queue's traffic has to reach.
+    func flowSpan(of queue: QueueID) -> Milliseconds { flowWatch.span(of: queue, observer.log) }
 
     // MARK: Around each event
 
@@ -185,6 +189,7 @@ struct ClusterWatch: Sendable {
         let brokerRecordsTimeline = state.recordsTimeline
         if !brokerRecordsTimeline {
             state.clusterLog = observer.log
+            state.clusterLog.flows = flowWatch.flows
             let shortestInterval = PollingLimits.leadershipInterval
             let leaderPollInterval = nodesReportLeaders ? shortestInterval : leadershipInterval
             state.clusterLog.precision = leaderPollInterval.inMilliseconds
@@ -220,6 +225,7 @@ struct ClusterWatch: Sendable {
     private mutating func forgetCluster(_ state: inout MonitorState) {
         state.clusterLog = ClusterLog()
         observer = ClusterObserver()
+        flowWatch = FlowWatch()
         applyWatchList()
     }
 
@@ -289,8 +295,9 @@ struct ClusterWatch: Sendable {
             timelineAskedAt = askedAt
             state.timeline.store(timeline, at: now)
             store(timeline, watching: requestedQueues, &state)
+        case .flow(let reading): flowWatch.record(reading, askedAt: askedAt.inMilliseconds, observer.log)
         case .leadership(let leaderships, let queues):
-            state.leadership.store(leaderships, at: now)
+            state.leadership.store(leaderships.following(state.leadership.value ?? []), at: now)
             state.leadershipRequestedFor = queues
             observer.record(leaderships, from: askedAt.inMilliseconds)
         default: break

@@ -9,7 +9,7 @@ package struct ReplicaCensus: Sendable {
 
     package let queues: [QueueInfo]
     /// The Raft status that the members report, for those quorum queues for which it was requested.
-    let statuses: [QueueLeadership]
+    var statuses: [QueueLeadership]
     /// The quorum queues whose Raft status was requested, but not returned by the broker.
     let unverified: [QueueID]
     /// A clause that explains why some queues are missing from the census; nil if none are missing.
@@ -17,7 +17,10 @@ package struct ReplicaCensus: Sendable {
 
     /// A polled list of every queue in all vhosts, with the status of each quorum queue that has a member on `node`.
     package static func list(around node: String) -> PolledList<ReplicaCensus> {
-        PolledList("replicas") { endpoint, _ throws(EndpointError) in try await read(endpoint, around: node) }
+        PolledList(
+            "replicas", fetch: { endpoint, _ throws(EndpointError) in try await read(endpoint, around: node) },
+            receive: { census, previous, _, _ in census.statuses = census.statuses.following(previous?.statuses ?? []) }
+        )
     }
 
     /// Lists all queues, and then requests the member status of the replicated quorum queues on `node`, a few at a

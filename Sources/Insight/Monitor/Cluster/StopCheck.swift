@@ -1,13 +1,14 @@
-import WarrenBasics
+package import WarrenBasics
 import WarrenDiagnosis
-import WarrenManagementModel
+package import WarrenManagementModel
+import WarrenPattern
 
 /// Whether a node may be stopped now, as for an upgrade. It may if there is no objection.
 package struct StopCheck: Hashable, Sendable {
     /// The possible answers other than yes to whether a node may be stopped, the most serious first. The raw values are
     /// printed by `warren check --safe-to-stop`.
     package enum Answer: String, CaseIterable, Sendable {
-        /// The cluster or a queue would lose its majority.
+        /// The cluster or a queue would lose its majority, or a queue would be deleted with its messages.
         case no
         /// Stopping the node may be safe soon. Another node is still starting or catching up, or has failed too
         /// recently to be relied on.
@@ -18,23 +19,32 @@ package struct StopCheck: Hashable, Sendable {
         case unavailable
     }
 
-    /// An objection that an operator may accept. The raw values are those of `--accept`.
-    package enum Risk: String, CaseIterable, Sendable {
-        case unavailableQueues = "unavailable-queues"
-        case transientQueues = "transient-queues"
-        case unverifiedStreams = "unverified-streams"
-        case unverifiedQuorumQueues = "unverified-quorum-queues"
-    }
-
     /// One reason not to stop the node.
     package struct Objection: Hashable, Sendable {
         package let answer: Answer
         /// A clause without a capital letter or a full stop.
         package let reason: String
         /// The risk that an operator can accept to override this objection; nil if it cannot be overridden.
-        package var risk: Risk?
+        package var risk: AcceptedRisk.Kind?
         /// Whether fresh data from the broker may remove this objection, without any change in the cluster.
         package var awaitsData = false
+    }
+
+    /// An objection that an operator can accept queue by queue.
+    private struct QueueRisk {
+        let kind: AcceptedRisk.Kind
+        let answer: Answer
+        let queues: [QueueID]
+        var awaitsData = false
+        /// Makes the objection's reason from the names of the queues.
+        let reason: (String) -> String
+
+        /// The objection for those of the queues that `isIncluded` selects; nil if there are none.
+        func objection(where isIncluded: (QueueID) -> Bool) -> Objection? {
+            let includedQueues = queues.filter(isIncluded)
+            guard !includedQueues.isEmpty else { return nil }
+            return Objection(answer: answer, reason: reason(includedQueues.names), risk: kind, awaitsData: awaitsData)
+        }
     }
 
     /// A list of queues that is older than this is out of date, even if its polling interval is longer.
@@ -46,42 +56,75 @@ package struct StopCheck: Hashable, Sendable {
     /// A failure counts as recent for this long.
     private static let failureMemory: Milliseconds = 600_000
 
-    /// What stopping the node would do. A member that has not caught up counts as missing.
-    package let impact: FaultImpact
+    /// The queues that have no replica on another node.
+    package private(set) var unavailableQueues: [QueueID] = []
     /// The reasons not to stop the node, the strongest ``Answer`` first.
-    package let objections: [Objection]
+    package private(set) var objections: [Objection] = []
+    /// The objections whose risk the operator has accepted.
+    package private(set) var accepted: [Objection] = []
+    /// What the operator should know, although it does not change the answer.
+    package private(set) var notes: [String] = []
 
-    /// Checks whether `node` may be stopped. The default census has the queues that the console has loaded.
-    package init(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>? = nil) {
+    /// Checks whether `node` may be stopped. The default census has the queues that the console has loaded. A member
+    /// that has not caught up counts as missing.
+    package init(
+        of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>? = nil,
+        clients: Sample<ClosedClients> = Sample(), accepting acceptedRisks: [AcceptedRisk] = []
+    ) {
         let census = census ?? state.loadedReplicas
         let queues = census.value?.placedQueues ?? []
         // Count a starting node as down, because it may never finish starting.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
         let hostedQueues = queues.filter { $0.mayBeHosted(on: node) }
-        impact = FaultImpact(of: .node(node, .crash), queues: hostedQueues, nodes: nodes, links: state.cluster.cutLinks)
+        let impact = FaultImpact(
+            of: .node(node, .crash), queues: hostedQueues, nodes: nodes, links: state.cluster.cutLinks)
 
         let clusterObjections: [Objection?] = [
             Self.absence(of: node, state.cluster) ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
             Self.unsteadiness(beside: node, state.clusterLog),
             Self.doubt(about: node, census, state),
         ]
-        let queueObjections = Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
-        let unsorted = clusterObjections.compactMap { $0 } + queueObjections
-        self.objections = Answer.allCases.flatMap { answer in unsorted.filter { $0.answer == answer } }
+        let remainingQueues = queues.filter { !impact.transient.contains($0.id) }
+        let risks =
+            Self.deletions(among: remainingQueues, clients) + Self.unverifiedReplicas(hostedQueues, census.value)
+            + Self.unavailability(impact)
+        raise(clusterObjections, risks, accepting: acceptedRisks)
+        unavailableQueues = impact.unavailable
+        notes = Self.alarms(beside: node, state) + (clients.value?.notes ?? [])
     }
 
-    /// The reasons why a restarted node has not caught up yet. Empty once the node is running and all its queue members
-    /// have caught up.
-    package static func lag(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>) -> [Objection] {
+    /// Checks whether a restarted node has caught up. There is no objection once the node is running and all its queue
+    /// members have caught up.
+    package init(
+        afterRestartOf node: String, _ state: MonitorState, census: Sample<ReplicaCensus>,
+        accepting acceptedRisks: [AcceptedRisk]
+    ) {
         let nodeState = state.cluster[node]?.state ?? .unknown
-        guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
+        guard nodeState == .running else {
+            let reason = "it is \(nodeState.rawValue)"
+            objections = [Objection(answer: .wait, reason: reason, awaitsData: nodeState == .unknown)]
+            return
+        }
         let hostedQueues = (census.value?.placedQueues ?? []).filter { $0.mayBeHosted(on: node) }
         let laggingQueues = Self.laggingQueues(on: node, hostedQueues)
         let lag =
             laggingQueues.isEmpty
             ? nil : Objection(answer: .wait, reason: "its members of \(laggingQueues.names) have not caught up")
-        return [lag, incompleteness(of: census, state)].compactMap { $0 }
-            + unverifiedReplicas(hostedQueues, census.value)
+        raise(
+            [lag, Self.incompleteness(of: census, state)], Self.unverifiedReplicas(hostedQueues, census.value),
+            accepting: acceptedRisks)
+    }
+
+    /// Stores the objections in order. Each risk is divided into the queues for which it is accepted, and the others.
+    private mutating func raise(_ firm: [Objection?], _ risks: [QueueRisk], accepting acceptedRisks: [AcceptedRisk]) {
+        var remaining = firm.compactMap { $0 }
+        for risk in risks {
+            let patterns = acceptedRisks.filter { $0.kind == risk.kind }.map { Glob($0.pattern) }
+            func isAccepted(_ queue: QueueID) -> Bool { patterns.contains { $0.matches(queue.name) } }
+            if let objection = risk.objection(where: isAccepted) { accepted.append(objection) }
+            if let objection = risk.objection(where: { !isAccepted($0) }) { remaining.append(objection) }
+        }
+        objections = Answer.allCases.flatMap { answer in remaining.filter { $0.answer == answer } }
     }
 
     // MARK: The nodes
@@ -150,6 +193,15 @@ package struct StopCheck: Hashable, Sendable {
         return Objection(answer: .wait, reason: "\(other.name)\(history) was \(state.rawValue) only \(age) ago")
     }
 
+    /// One clause for each resource alarm of the nodes that would remain.
+    private static func alarms(beside node: String, _ state: MonitorState) -> [String] {
+        (state.nodes.value ?? []).filter { $0.name != node }.flatMap { peer in
+            [("memory", peer.memAlarm), ("disk", peer.diskFreeAlarm)].filter { $1 == true }.map { resource, _ in
+                "\(peer.name) has a \(resource) alarm, which blocks publishers on all nodes"
+            }
+        }
+    }
+
     // MARK: The evidence
 
     /// Returns an objection if what is known about the nodes and queues is incomplete, old or contradictory. Stopping
@@ -194,6 +246,10 @@ package struct StopCheck: Hashable, Sendable {
         if isOutOfDate(census, readAt: readAt, state) {
             return Objection(answer: .unknown, reason: "the data is out of date", awaitsData: true)
         }
+        if let status = value.statuses.first(where: \.needsSecondReading) {
+            let reason = "the members of \(status.id.name) have been read only once"
+            return Objection(answer: .unknown, reason: reason, awaitsData: true)
+        }
         // A queue that needs a majority is located by its online members, and any other queue by its node.
         let unlocatedQueue = value.placedQueues.first { queue in
             if queue.type?.needsMajority == true { return queue.online == nil }
@@ -220,33 +276,50 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The queues
 
-    /// Returns objections for the queues whose replicas are not known to have caught up. This includes all replicated
-    /// streams, because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped
-    /// replicating.
-    private static func unverifiedReplicas(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
-        let streams = hostedQueues.filter { $0.type == .stream && ($0.members?.count ?? 0) > 1 }.map(\.id)
-        let groups: [(queues: [QueueID], risk: Risk, command: String)] = [
-            (streams, .unverifiedStreams, "rabbitmq-streams stream_status"),
-            (census?.unverified ?? [], .unverifiedQuorumQueues, "rabbitmq-queues quorum_status"),
+    /// The auto-delete queues that hold messages and would lose their last consumer, and those for which that is not
+    /// known.
+    private static func deletions(among queues: [QueueInfo], _ clients: Sample<ClosedClients>) -> [QueueRisk] {
+        let candidates = queues.filter(\.mayLoseMessagesWithConsumer).map(\.id)
+        let prediction = clients.isStale || clients.error != nil ? nil : clients.value
+        let deleted = candidates.filter { prediction?.deletedQueues.contains($0) == true }
+        let undecided = candidates.filter { prediction?.undecidedQueues.contains($0.name) ?? true }
+        let awaitsData = prediction == nil && clients.error?.isTemporary != false
+        return [
+            QueueRisk(kind: .deletedQueues, answer: .no, queues: deleted) {
+                "\($0) would be deleted with messages (auto-delete, and no consumer on another node)"
+            },
+            QueueRisk(kind: .deletedQueues, answer: .unknown, queues: undecided, awaitsData: awaitsData) {
+                "\($0) may be deleted with messages (auto-delete, and the consumers' nodes are not known)"
+            },
         ]
-        return groups.filter { !$0.queues.isEmpty }.map { queues, risk, command in
-            let reason =
-                "the API does not show whether the replicas of \(queues.names) have caught up; '\(command)' does"
-            return Objection(answer: .unknown, reason: reason, risk: risk)
-        }
     }
 
-    /// Returns objections for the unreplicated queues on the node: one for those that come back with it, and one for
-    /// those that are lost when it stops.
-    private static func unavailability(_ impact: FaultImpact) -> [Objection] {
-        let durable = impact.unavailable.filter { !impact.transient.contains($0) }
-        let groups: [(queues: [QueueID], risk: Risk, fate: String)] = [
-            (durable, .unavailableQueues, "would be unavailable until it is back"),
-            (impact.transient, .transientQueues, "would be lost (exclusive or not durable)"),
-        ]
-        return groups.filter { !$0.queues.isEmpty }.map { queues, risk, fate in
-            Objection(answer: .unavailable, reason: "\(queues.names) \(fate)", risk: risk)
+    /// The queues whose replicas are not known to have caught up. This includes all replicated streams, because
+    /// RabbitMQ lists a stream replica as online while its process runs, even if it has stopped replicating.
+    private static func unverifiedReplicas(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [QueueRisk] {
+        func risk(_ kind: AcceptedRisk.Kind, _ queues: [QueueID], command: String) -> QueueRisk {
+            QueueRisk(kind: kind, answer: .unknown, queues: queues) {
+                "the API does not show whether the replicas of \($0) have caught up; '\(command)' does"
+            }
         }
+        let streams = hostedQueues.filter { $0.type == .stream && ($0.members?.count ?? 0) > 1 }.map(\.id)
+        return [
+            risk(.unverifiedStreams, streams, command: "rabbitmq-streams stream_status"),
+            risk(.unverifiedQuorumQueues, census?.unverified ?? [], command: "rabbitmq-queues quorum_status"),
+        ]
+    }
+
+    /// The unreplicated queues on the node: those that come back with it, and those that are lost when it stops.
+    private static func unavailability(_ impact: FaultImpact) -> [QueueRisk] {
+        let durable = impact.unavailable.filter { !impact.transient.contains($0) }
+        return [
+            QueueRisk(kind: .unavailableQueues, answer: .unavailable, queues: durable) {
+                "\($0) would be unavailable until it is back"
+            },
+            QueueRisk(kind: .transientQueues, answer: .unavailable, queues: impact.transient) {
+                "\($0) would be lost (exclusive or not durable)"
+            },
+        ]
     }
 
     /// The replicated queues whose member on a node does not run or has not caught up.
@@ -261,6 +334,11 @@ extension QueueInfo {
     fileprivate func mayBeHosted(on node: String) -> Bool { self.members?.contains(node) ?? true }
 }
 
+extension QueueLeadership {
+    /// The members that are not known to be behind. A missing second reading is an objection of its own.
+    fileprivate var notBehind: [String] { needsSecondReading ? voters : caughtUp }
+}
+
 extension [QueueID] {
     fileprivate var names: String { map(\.name).listed }
 }
@@ -271,7 +349,7 @@ extension ReplicaCensus {
         let statusByQueue = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
         // The queue list shows a member as online whenever its node runs. So if any status shows that a node is behind,
         // assume that the node is also behind for the queues that have no status.
-        let laggingNodes = Set(statusByQueue.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
+        let laggingNodes = Set(statusByQueue.values.flatMap { Set($0.members).subtracting($0.notBehind) })
         return queues.map { listedQueue in
             var queue = listedQueue
             guard let status = statusByQueue[listedQueue.id] else {
@@ -280,7 +358,7 @@ extension ReplicaCensus {
             }
             queue.leader = status.leader
             queue.members = status.members
-            queue.online = status.caughtUp
+            queue.online = status.notBehind
             return queue
         }
     }

@@ -20,9 +20,14 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         package var outageMilliseconds: Double?
         /// "ended", "lasting", "none", "idle" or "not_measured".
         package var outage: String
+        /// "paused", "moving", "idle" or "unknown", from the broker's counters; nil if its confirms are measured.
+        package var delivery: String?
+        /// For how long its messages were seen to wait without a delivery, milliseconds; nil unless it paused.
+        package var pauseMilliseconds: Double?
 
         enum CodingKeys: String, CodingKey {
-            case vhost, name, type, leader, outage
+            case vhost, name, type, leader, outage, delivery
+            case pauseMilliseconds = "no_delivery_ms"
             case outageMilliseconds = "outage_ms"
             case leaderlessLeast = "leaderless_ms_least"
             case leaderlessMost = "leaderless_ms_most"
@@ -64,10 +69,19 @@ package struct FailoverReport: Hashable, Sendable, Codable {
                 case .idle: "idle"
                 case .notMeasured: "not_measured"
                 }
+            let deliveryName: String? =
+                switch line.flow?.delivery {
+                case .paused: "paused"
+                case .moving: "moving"
+                case .idle: "idle"
+                case .unknown: "unknown"
+                case nil: nil
+                }
             return Queue(
                 vhost: line.id.vhost, name: line.id.name, type: line.type, leader: line.leader,
                 leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
-                outageMilliseconds: line.outage.milliseconds, outage: outageName)
+                outageMilliseconds: line.outage.milliseconds, outage: outageName, delivery: deliveryName,
+                pauseMilliseconds: line.flow?.pause?.length)
         }
         stillSafe = state.stillSafe.sentence
     }

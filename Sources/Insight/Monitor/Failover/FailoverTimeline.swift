@@ -36,8 +36,26 @@ package struct FailoverTimeline: Hashable, Sendable {
         /// How long the queue was down; nil if it was not down, or if no event shows when it went down.
         package var downTime: Span?
 
+        /// What the broker has counted; nil if it records the queue's confirms instead.
+        package var flow: FlowLine?
+        /// The nodes through which alone the queue was available, if it was on the small side of a partition.
+        package var smallSide: String?
+        /// Whether the queue kept its leader, and paused only because the demo's client had lost its connection.
+        package var waitedForClient = false
+
         /// Whether a part of the incident was not observed, so that the queue may have failed unseen.
         package var isPartlyUnobserved = false
+
+        /// Whether the incident is known to have done something to the queue.
+        package var isAffected: Bool { harm > (0, 0, 0) }
+
+        /// The key by which the worst queues are sorted first.
+        fileprivate var harm: (pause: Milliseconds, unavailability: Int, leaderless: Milliseconds) {
+            let unavailability =
+                if wasDown || isInMinority { 3 } else if smallSide != nil { 2 } else if leaderlessTime != nil { 1 } else
+                { 0 }
+            return (flow?.pause?.length ?? 0, unavailability, leaderlessTime?.least ?? 0)
+        }
 
         /// Whether the queue's confirms are measured.
         package var isMeasured: Bool { outage != .notMeasured || confirms.contains { $0 != nil } }
@@ -67,6 +85,10 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// between two polls.
     fileprivate static let pollSlack: Milliseconds = 3_000
 
+    /// The broker's counters are coarse, so their chart shows this much of the past, or at least this much of an incident.
+    private static let liveFlowSpan: Milliseconds = 120_000
+    private static let minFlowSpan: Milliseconds = 30_000
+
     /// The time range that is shown.
     package var window: FailoverWindow
     /// The chosen incident, or the newest one; nil if there was none.
@@ -76,7 +98,7 @@ package struct FailoverTimeline: Hashable, Sendable {
     package var lanes: [NodeLane]
     /// The queue whose leader and followers the lanes show.
     package var focus: QueueID?
-    /// The watched queues.
+    /// The watched queues. After an incident of a polled cluster, the worst come first.
     package var queues: [QueueLine]
     /// The events. Around an incident they start shortly before it, oldest first. In a live window they are newest
     /// first.
@@ -114,11 +136,20 @@ package struct FailoverTimeline: Hashable, Sendable {
             if let incident, !isLive {
                 Self.window(around: incident, outages: outages, in: recording, width: width, showsRepair: showsRepair)
             } else {
-                FailoverWindow(until: recording.now, count: width, precision: recording.precision)
+                FailoverWindow(
+                    until: recording.now, count: width, precision: recording.precision,
+                    minSpan: recording.flows.isEmpty ? 0 : Self.liveFlowSpan)
             }
         let shiftInCells = (shift / unshiftedWindow.cell).rounded()
         let window = unshiftedWindow.moved(by: shiftInCells * unshiftedWindow.cell)
-        let focusedQueue = recording.queues.first { $0.id == wantedQueue } ?? recording.defaultFocus
+        queues = zip(recording.queues, outages).map { queue, outage in
+            QueueLine(queue, outage: outage, window: window, incident: incident, recording)
+        }
+        if recording.isPolled {
+            queues = Self.addingFlows(to: queues, in: recording, window: window, of: isLive ? nil : incident)
+        }
+        let worstQueue = recording.isPolled ? queues.first(where: \.isAffected)?.id : nil
+        let focusedQueue = recording.queues.first { $0.id == wantedQueue ?? worstQueue } ?? recording.defaultFocus
         self.window = window
         self.incident = incident
         self.isLive = isLive || incident == nil
@@ -128,11 +159,29 @@ package struct FailoverTimeline: Hashable, Sendable {
         precision = recording.precision
         wallClock = recording.wallClock(at: incident?.at ?? recording.now)
         lanes = Self.lanes(in: recording, window: window, focus: focusedQueue)
-        queues = zip(recording.queues, outages).map { queue, outage in
-            QueueLine(queue, outage: outage, window: window, incident: incident, recording)
-        }
         let lines = Self.eventLines(in: recording, since: incident, window: window)
         events = self.isLive ? lines.reversed() : lines
+    }
+
+    /// Adds each queue's traffic, and puts the worst queues first. Deliveries are judged from the incident until the
+    /// next one, or for the live window if `incident` is nil.
+    private static func addingFlows(
+        to lines: [QueueLine], in log: ClusterLog, window: FailoverWindow, of incident: Incident?
+    ) -> [QueueLine] {
+        let start = incident?.earliest ?? log.now - liveFlowSpan
+        let nextIncident = incident.flatMap { shown in
+            log.incidents.first { $0.at > shown.at + Incident.consequenceSpan }
+        }
+        let times = start...max(start, nextIncident?.earliest ?? log.now)
+        let lines = lines.map { line in
+            var line = line
+            line.flow = FlowLine(of: line.id, in: log, window: window, judging: times)
+            let isStillApart = line.leader.flatMap { log.cluster[$0] }?.isApart == true
+            let since = isStillApart ? -.infinity : start - Incident.consequenceSpan
+            line.smallSide = log.confinement(of: line.id, since: since)?.text
+            return line
+        }
+        return lines.sorted { $0.harm > $1.harm }
     }
 
     /// A window that is wide enough for the longest outage that has ended. With `showsRepair`, it covers the whole
@@ -144,7 +193,11 @@ package struct FailoverTimeline: Hashable, Sendable {
             guard case .ended(_, let recoveredAt) = outage else { return nil }
             return recoveredAt - incident.at
         }
-        let longestOutage = outageDurations.max()
+        let pauses = recording.queues.flatMap { recording.deliveryPauses(of: $0.id) }
+        let repairedAt = recording.repair(after: incident)?.upperBound ?? recording.now
+        let pauseDurations = pauses.filter { $0.from < repairedAt }.map { $0.until - incident.at }
+        let minDuration = recording.flows.isEmpty ? [] : [minFlowSpan]
+        let longestOutage = (outageDurations + pauseDurations + minDuration).max()
         let lastRecoveryAt = incident.at + max(0, longestOutage ?? leastSpan)
         let initialRange = incident.begin...lastRecoveryAt
         let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
@@ -160,10 +213,8 @@ package struct FailoverTimeline: Hashable, Sendable {
         guard let incident else { return recording.queues.map { _ in .notMeasured } }
         let previousIncident = incidents.last { $0.at < incident.at }
         let previousIncidentEnd = previousIncident.map { $0.at + Incident.maxPauseDelay } ?? -.infinity
-        // A broker that records its own timeline and reports test clients is running Warren's demo.
-        let isDemo = recording.clients != nil && !recording.isPolled
         return recording.queues.map {
-            $0.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: isDemo)
+            $0.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: recording.isDemo)
         }
     }
 
@@ -230,6 +281,11 @@ extension FailoverTimeline.QueueLine {
         }
         isPartlyUnobserved =
             incident.cause.kind == .restarted || history.unobservedPeriods.contains { $0.until > incident.earliest }
+        let wasHit = recording.events.contains { $0.at >= incident.earliest && $0.isAbout(queue.id) }
+        // A mirrored queue also pauses while it waits for a lost mirror.
+        let mayAwaitMirror = queue.type == .mirrored && queue.members.contains(incident.cause.node)
+        let hasLostNode = incident.cause.kind == .nodeDown
+        waitedForClient = recording.isDemo && hasLostNode && outage.gap != nil && !wasHit && !mayAwaitMirror
         // Measured confirms give a more exact outage, so the time without a leader is reported only without them.
         guard queue.track == nil else { return }
         leaderlessTime = leaderlessPeriods.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
@@ -326,6 +382,9 @@ extension FailoverTimeline.Span {
 }
 
 extension ClusterLog {
+    /// A broker that records its own timeline and reports test clients is running Warren's demo.
+    fileprivate var isDemo: Bool { clients != nil && !isPolled }
+
     /// The time range from an incident to its repair, or until now while a node or link is still down. If the repair
     /// comes so late that the confirms from the start of the incident are no longer kept, the range covers only the
     /// repair. In every other case it includes `minimum`.

@@ -69,10 +69,10 @@ package struct FailoverWindow: Hashable, Sendable {
         self.count = count
     }
 
-    /// A window that ends now: the last two seconds, or 30 times the precision if that is longer.
-    init(until now: Double, count: Int, precision: Double) {
+    /// A window that ends now: the longest of two seconds, 30 times the precision and `minSpan`.
+    init(until now: Double, count: Int, precision: Double, minSpan: Milliseconds = 0) {
         let count = max(1, count)
-        let span = max(Self.before + Self.after, precision * Self.minLivePolls)
+        let span = max(Self.before + Self.after, precision * Self.minLivePolls, minSpan)
         cell = Self.zooms.first { $0 * Double(count) >= span } ?? Self.zooms[Self.zooms.count - 1]
         origin = (now / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
         start = origin - Double(count) * cell

@@ -40,9 +40,11 @@ package struct FaultImpact: Hashable, Sendable {
     }
 
     private mutating func classify(_ queue: QueueInfo, _ before: Reach, _ after: Reach) {
-        switch queue.type {
-        case .quorum, .stream: classify(needingMajority: queue, before, after)
-        default: classify(classic: queue, before, after)
+        // A queue with one member stops and returns with its node, like a classic queue.
+        if queue.type?.needsMajority == true, queue.members?.count != 1 {
+            classify(needingMajority: queue, before, after)
+        } else {
+            classify(classic: queue, before, after)
         }
     }
 
@@ -70,7 +72,7 @@ package struct FaultImpact: Hashable, Sendable {
     /// mirrors, a synchronised one takes over if its node still serves clients. If none can, the queue is listed with
     /// the replicated queues that lose their majority.
     private mutating func classify(classic queue: QueueInfo, _ before: Reach, _ after: Reach) {
-        guard let leader = queue.leader ?? queue.node else { return }
+        guard let leader = queue.leader ?? queue.node ?? queue.members?.first else { return }
         let isStoppedByFault = before.serves(leader) && !after.serves(leader)
         guard isStoppedByFault else { return }
         let mirrors = queue.mirrors ?? []

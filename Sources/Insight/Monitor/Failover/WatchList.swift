@@ -39,6 +39,10 @@ struct WatchList: Hashable, Sendable {
     private var witnesses: [QueueID] = []
     /// The last publish rate above 0 of each queue, per second. A queue whose node is down reports no rate.
     private var rates: [QueueID: Double] = [:]
+    /// Queues that were delivering in the last list from before a node failed.
+    private var delivering: Set<QueueID> = []
+    /// Those of them that were then seen to hold messages without delivering any.
+    private var stalled: Set<QueueID> = []
     /// Queues whose publishers do not ask for confirms.
     private var silent: Set<QueueID> = []
     private var listsWithTraffic = 0
@@ -90,9 +94,10 @@ struct WatchList: Hashable, Sendable {
         return queues != previousQueues
     }
 
-    /// Finds the listed queues that are down, or whose leader was on one of the nodes in `down`. These queues stay at
+    /// Finds the listed queues that are down or stalled, or whose leader was on a node in `down`. These queues stay at
     /// the top of the watch list until the next incident. While no node is down, this records each queue's leader.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
+        findStalled(listed, isNodeDown: !down.isEmpty)
         var affectedQueues: [QueueInfo] = []
         for index in listed.indices where listed[index].exclusive != true {
             let id = listed[index].id
@@ -101,7 +106,7 @@ struct WatchList: Hashable, Sendable {
             // Use the leader from before the failure, because the queue may already have elected a new one.
             let formerLeader = leaders[id] ?? leader
             let hasLostLeader = !down.isEmpty && formerLeader.map(down.contains) == true
-            if listed[index].isDown || hasLostLeader {
+            if listed[index].isDown || hasLostLeader || stalled.contains(id) {
                 affectedQueues.append(listed[index])
             }
         }
@@ -109,12 +114,24 @@ struct WatchList: Hashable, Sendable {
         // A queue may still be listed as down for a while after its node is back. That is not a new incident.
         let isEarlierIncident = down.isEmpty && affectedIDs.isSubset(of: lastAffected)
         if affectedIDs.isEmpty || isEarlierIncident { return }
-        watchedAndAffected = affectedIDs.intersection(queues)
+        watchedAndAffected = affectedIDs.intersection(queues).union(stalled)
         affectedQueues.sort { $0.id < $1.id }
         // A queue without replicas stops with its node, even if it is not yet listed as down. Stopped queues come
         // first, because the others only need to elect a new leader.
-        func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
+        func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated || stalled.contains(queue.id) }
         lastAffected = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
+    }
+
+    /// A queue on a surviving node can stall too, if its consumers were connected to the node that failed.
+    private mutating func findStalled(_ listed: [QueueInfo], isNodeDown: Bool) {
+        func isDelivering(_ queue: QueueInfo) -> Bool { (queue.messageStats?.deliverGet?.rate ?? 0) > 0 }
+        guard isNodeDown else {
+            delivering = Set(listed.filter(isDelivering).map(\.id))
+            stalled = []
+            return
+        }
+        stalled.formUnion(
+            delivering.intersection(listed.filter { ($0.messagesReady ?? 0) > 0 && !isDelivering($0) }.map(\.id)))
     }
 
     /// Marks the watched queues that get publishes but never confirm them, so that other queues can take their places.

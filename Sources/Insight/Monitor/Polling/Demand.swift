@@ -58,6 +58,7 @@ struct Demand: Equatable, Sendable {
             needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
         }
         if broker.counting != .off { needs += rowNeeds(broker) }
+        needs += flowNeeds(broker)
         // Fill an open chart once with the broker's past samples, unless polling is paused or they may be wrong.
         let mayCountQueueTwice = broker.precautions.recounts
         if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !mayCountQueueTwice {
@@ -90,6 +91,19 @@ struct Demand: Equatable, Sendable {
         // list.
         pace.costFactor *= focus.rows.count
         return focus.rows.map { Need(query: .queue($0), priority: .rows, pace: pace) }
+    }
+
+    /// One need for the traffic of each watched queue, unless the broker records a timeline or counts nothing.
+    private func flowNeeds(_ broker: Circumstances) -> [Need] {
+        let isShown = visible.contains(.timeline)
+        guard broker.countsMessages, !broker.capabilities.recordsTimeline, isShown || broker.awaitsFailover else {
+            return []
+        }
+        let factor = isShown ? 1 : PollingLimits.hiddenFactor
+        let pace = Pace(
+            interval: listPace(broker).interval * factor,
+            costFactor: PollingLimits.costFactor * broker.watched.count * factor)
+        return broker.watched.map { Need(query: .flow($0), priority: isShown ? .rows : .background, pace: pace) }
     }
 
     private func isPolled(_ resource: Resource) -> Bool {
@@ -227,4 +241,8 @@ struct Circumstances: Equatable, Sendable {
     var counting: Counting
     var watched: [QueueID]
     var precautions: Precautions
+    /// Whether the broker reports how many messages go into and out of its queues.
+    var countsMessages = false
+    /// Whether a cluster is monitored for long, so that its traffic must be known before a node takes its counts with it.
+    var awaitsFailover = false
 }

@@ -291,7 +291,9 @@ struct MonitorCore: Sendable {
         let broker = Circumstances(
             capabilities: capabilities, longLists: store.longLists,
             shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
-            counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
+            counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions,
+            countsMessages: store.state.overview.value?.countsMessages == true,
+            awaitsFailover: survey?.isEarly(at: now) == false && store.state.cluster.nodes.count > 1)
         let newBasis = Basis(
             demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
             listsInDoubt: survey?.listsInDoubt ?? [])

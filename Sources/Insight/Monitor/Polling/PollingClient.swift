@@ -113,12 +113,15 @@ package final class PollingClient: Sendable {
                 let output = core.apply(event, at: now)
                 let index = core.contact.endpoint
                 endpointIndex.withLock { $0 = index }
-                let call = Query.Call(
+                var call = Query.Call(
                     endpoint: endpoints[index], timeline: timelineReaders[index],
                     sinceTimeline: core.cluster.timelineAskedAt.map { now - $0 },
                     recounts: core.cluster.precautions.recounts)
                 // Requests go to the endpoint in use, whereas each question names the endpoint that it is for.
-                for request in output.requests { group.addTask { await self.send(request, call) } }
+                for request in output.requests {
+                    if case .flow(let queue) = request.query { call.flowSpan = core.cluster.flowSpan(of: queue) }
+                    group.addTask { [call] in await self.send(request, call) }
+                }
                 for question in output.questions {
                     group.addTask { [endpoints, inbox] in
                         inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))

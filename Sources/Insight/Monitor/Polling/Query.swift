@@ -23,6 +23,8 @@ indirect enum Query: Hashable, Sendable {
     /// it is.
     case timeline(watching: [QueueID]?)
     case leadership([QueueID])
+    /// The recent traffic of a watched queue.
+    case flow(QueueID)
 
     /// A complete list that spans all vhosts, for the diagnosis.
     case survey(Source)
@@ -55,6 +57,7 @@ indirect enum Answer: Sendable {
     case keptSamples([KeptSample], of: ChartSubject)
     case timeline(ClusterTimeline, watching: [QueueID]?)
     case leadership([QueueLeadership], of: [QueueID])
+    case flow(FlowReading)
     case readings([Reading])
     /// The broker does not provide this list, for example because a plugin is not enabled.
     case absent(Source)
@@ -70,6 +73,8 @@ extension Query {
         let sinceTimeline: Duration?
         /// Whether to correct the message counts with a second request, because the statistics may count a queue twice.
         let recounts: Bool
+        /// How far back the traffic of a queue has to be read.
+        var flowSpan = FlowWatch.retention
     }
 
     /// Sends the query, in one request or in several.
@@ -114,6 +119,7 @@ extension Query {
             return .timeline(timeline, watching: queues)
         case .leadership(let queues):
             return .leadership(try await QueueLeadership.ask(endpoint, about: queues), of: queues)
+        case .flow(let id): return .flow(try await FlowReading.ask(endpoint, about: id, span: call.flowSpan))
         case .survey(let source):
             guard let reading = try await source.read(at: endpoint) else { return .absent(source) }
             return .readings([reading])

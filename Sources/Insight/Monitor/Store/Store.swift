@@ -137,7 +137,7 @@ struct Store: Sendable {
         case .detail(let detail): state.detail.store(detail, at: now)
         case .keptSamples(let samples, let subject): state.history.record(kept: samples, of: subject, at: now)
         case .readings(let readings): for reading in readings { receive(reading, demand, at: now) }
-        case .capabilities, .nodes, .faults, .timeline, .leadership, .absent: break
+        case .capabilities, .nodes, .faults, .timeline, .leadership, .flow, .absent: break
         }
     }
 

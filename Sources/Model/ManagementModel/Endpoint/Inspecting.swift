@@ -54,6 +54,11 @@ package protocol Inspecting: Sendable {
     /// Every queue of a vhost, or of all visible vhosts if `vhost` is nil. Each has its policy but no statistics.
     func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 
+    /// Every exchange, connection or channel of a vhost, or of all visible vhosts if `vhost` is nil.
+    func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo]
+    func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo]
+    func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo]
+
     /// The settings of every queue that the user may see.
     func queueOutlines() async throws(EndpointError) -> [QueueOutline]
 
@@ -166,7 +171,7 @@ extension Inspecting {
     }
 
     /// Calls `list` for one page after another, and returns the items of all pages. A nil `vhost` means all vhosts.
-    private func everyPage<Item>(
+    package func everyPage<Item>(
         in vhost: String?, _ list: (ListRequest) async throws(EndpointError) -> Page<Item>
     ) async throws(EndpointError) -> [Item] {
         var items: [Item] = []

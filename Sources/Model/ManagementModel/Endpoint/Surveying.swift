@@ -5,6 +5,13 @@ package protocol Surveying: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
     func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters)
 
+    /// One queue with its consumers, and its samples of the last `span` seconds at intervals of `step` seconds.
+    /// `timestamp` is that of the newest sample, in milliseconds on the broker's clock; nil without samples.
+    /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
+    func queueWithSamples(_ id: QueueID, span: Int, step: Int) async throws(EndpointError) -> (
+        queue: QueueInfo, samples: KeptCounters, timestamp: Int?
+    )
+
     /// Like ``queueWithPast(_:)`` for several queues in one request, but without their consumers and owners. Any queue
     /// may be missing from the result.
     func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(queue: QueueInfo, past: KeptCounters)]
@@ -57,7 +64,7 @@ package protocol Surveying: Sendable {
 
 /// The counters and message counts that a broker has recorded for one object, at regular intervals.
 package struct KeptCounters: Hashable, Sendable, Codable {
-    /// Seconds between two samples.
+    /// Seconds between two samples, unless another step was requested.
     package static let step = 10
     /// How many seconds of samples are requested. Beyond this age, RabbitMQ keeps at most one sample per minute.
     package static let span = 600

@@ -115,6 +115,8 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case unavailable
             /// The queue can be used again.
             case available
+            /// In a partition, the queue is available only on the small side, whose nodes `text` names.
+            case confined
             /// A replica has caught up with the others.
             case caughtUp = "caught_up"
             /// A replica has lost its data; a new one takes its place.

@@ -23,13 +23,20 @@ package struct Overview: Hashable, Sendable, Codable {
     package var ratesMode: String?
     /// Whether the operator has turned statistics off.
     package var statisticsDisabled: Bool?
+    /// Whether the endpoint takes the figures from the Prometheus metrics of all nodes, because statistics are off.
+    package var usesMetrics: Bool?
+    /// Why the metrics cannot replace the statistics, as a clause. No broker sends this field or the one above.
+    package var metricsProblem: String?
     package var queueTotals: QueueTotals
     /// How many connections, channels, exchanges, queues and consumers the broker has.
     package var objectTotals: ObjectTotals
     /// Message counters of the whole broker.
     package var messageStats: MessageStats
     /// How many connections were opened since the nodes started, and how many per second.
-    package var connectionsCreated: Measured? { churn?.connectionsCreated }
+    package var connectionsCreated: Measured? {
+        get { churn?.connectionsCreated }
+        set { churn = Churn(connectionsCreated: newValue) }
+    }
     private var churn: Churn?
     package var listeners: [Listener]
 
@@ -54,6 +61,8 @@ package struct Overview: Hashable, Sendable, Codable {
         case warrenVersion = "warren_version"
         case ratesMode = "rates_mode"
         case statisticsDisabled = "disable_stats"
+        case usesMetrics = "uses_metrics"
+        case metricsProblem = "metrics_problem"
         case queueTotals = "queue_totals"
         case objectTotals = "object_totals"
         case messageStats = "message_stats"
@@ -64,6 +73,8 @@ package struct Overview: Hashable, Sendable, Codable {
     /// The part of `churn_rates` that Warren uses. That object counts how often things are created and closed.
     private struct Churn: Hashable, Sendable, Codable {
         let connectionsCreated: Measured?
+
+        init(connectionsCreated: Measured?) { self.connectionsCreated = connectionsCreated }
 
         init(from decoder: any Decoder) throws {
             connectionsCreated = try decoder.container(keyedBy: FieldName.self).measured("connection_created")
@@ -88,6 +99,8 @@ package struct Overview: Hashable, Sendable, Codable {
         warrenVersion = container.text(.warrenVersion)
         ratesMode = container.text(.ratesMode)
         statisticsDisabled = container.lenient(.statisticsDisabled)
+        usesMetrics = container.lenient(.usesMetrics)
+        metricsProblem = container.text(.metricsProblem)
         queueTotals = container.lenient(.queueTotals) ?? QueueTotals()
         objectTotals = container.lenient(.objectTotals) ?? ObjectTotals()
         messageStats = container.lenient(.messageStats) ?? MessageStats()
@@ -126,4 +139,12 @@ package struct Listener: Hashable, Sendable, Codable {
         ipAddress = container.text(.ipAddress)
         port = container.count(.port)
     }
+}
+
+extension Overview {
+    /// Whether the statistics are off, and no metrics replace them.
+    package var lacksFigures: Bool { statisticsDisabled == true && usesMetrics != true }
+
+    /// Whether queues, exchanges and channels come with message counters and rates.
+    package var countsMessages: Bool { !lacksFigures && ratesMode != "none" }
 }

@@ -231,6 +231,14 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 4.2.5 and 4.3.6
     package static let promptMemberStatus = BrokerTrait(rabbitMQ: .since(4, 3))
 
+    /// A quorum queue keeps the deliveries of a consumer whose node is gone until `consumer-disconnected-timeout`.
+    /// - Source: measured on RabbitMQ 4.2.5 and 4.3.6
+    package static let awaitsDisconnectedConsumers = BrokerTrait(rabbitMQ: .since(4, 3))
+
+    /// It builds a whole list for each of its pages, so that a page costs it nearly as much as all of them.
+    /// - Source: measured on RabbitMQ 4.3.6 with 5,000 channels
+    package static let buildsWholeLists = BrokerTrait(rabbitMQ: .all)
+
     /// It logs a line for each request for the members of a queue.
     /// - Source: observed on RabbitMQ 4.3.6
     package static let logsMemberStatus = BrokerTrait(rabbitMQ: .all)

@@ -1,9 +1,11 @@
+import Foundation
 import Testing
 import WarrenClientPanels
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
+import WarrenTestSupport
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges
@@ -25,6 +27,7 @@ struct SideEffectTests {
         var policyList: [PolicyInfo] = []
         /// Nil with the statistics switched off.
         var consumerList: [ConsumerInfo]? = []
+        var connectionList: [ConnectionInfo] = Fixture.decoded(#"[{"name":"client","vhost":"/"}]"#)
         /// The shovels and the upstreams. Every shovel is running.
         var parameters: [ParameterInfo] = []
         /// Nil without the plugin that lists them.
@@ -78,11 +81,7 @@ struct SideEffectTests {
         func bindings(_ scope: BindingScope) -> [BindingInfo] {
             bindingList.filter { [.all(vhost: "/"), .fromExchange($0.sourceID), $0.destinationScope].contains(scope) }
         }
-        func connections(_ request: ListRequest) -> Page<ConnectionInfo> {
-            var connection = ConnectionInfo(name: "client")
-            connection.vhost = "/"
-            return Page(whole: [connection])
-        }
+        func connections(_ request: ListRequest) -> Page<ConnectionInfo> { Page(whole: connectionList) }
         func channels(_ request: ListRequest) -> Page<ChannelInfo> { Page(whole: []) }
         func channel(name: String) throws(EndpointError) -> ChannelInfo { throw .notFound(name) }
         func consumers(vhost: String?) throws(EndpointError) -> [ConsumerInfo] {
@@ -96,6 +95,25 @@ struct SideEffectTests {
         func says(_ mutation: Mutation) async throws -> [String] {
             try await mutation.order.readConsequences(self).get().effects.sentences
         }
+    }
+
+    /// `test_flow.py` has recorded the lists on RabbitMQ 4.3.6, where that stop did delete the queue.
+    @Test("stopping the node of its only consumer deletes an auto-delete queue on another node")
+    func stoppedNode() async throws {
+        struct Lists: Decodable {
+            let queues: [QueueInfo]
+            let connections: [ConnectionInfo]
+            let consumers: [ConsumerInfo]
+        }
+        let file = Repository.root.appending(path: "Tests/Insight/MonitorTests/Answers/flow/auto-delete-lists.json")
+        let lists = try JSONDecoder().decode(Lists.self, from: Data(contentsOf: file))
+        let broker = Broker(queueList: lists.queues, consumerList: lists.consumers, connectionList: lists.connections)
+        var deletedByNode: [[String]] = []
+        for node in Set(lists.connections.compactMap(\.node)).sorted() {
+            var reader = SideEffectReader(endpoint: broker)
+            deletedByNode.append(try await reader.closedClients(of: node).deletedQueues.map(\.name))
+        }
+        #expect(deletedByNode == [["feed"], []])
     }
 
     private func id(_ name: String) -> ObjectID { ObjectID(vhost: "/", name: name) }

@@ -231,7 +231,7 @@ func unknownAlarms() throws {
     #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker has reported no statistics.") })
 }
 
-@Test("on a broker that records nothing the panel shows leaders, how closely they are known, and no confirms")
+@Test("on a broker that records nothing the panel shows leaders, the worst queue first, and no confirms")
 func polledCluster() throws {
     var state = try Fixture.console(panel: .failover)
     for (second, leader) in [(61, "rabbit@mq-1"), (62, nil), (63, nil), (64, "rabbit@mq-3")] as [(Int, String?)] {
@@ -249,20 +249,17 @@ func polledCluster() throws {
         let found = ClusterTimeline.Event(
             at: 64_000, notBefore: 62_900, kind: .leaderElected, node: "rabbit@mq-3", vhost: "/", queue: "invoices")
         timeline.events = [lost, found].filter { $0.at <= timeline.now }
-        next.clusterLog.merge(timeline)
+        next.clusterLog.merge(timeline, isPolled: true)
         next.clusterLog.precision = 1_000
         next.watched = ["invoices", "mail", "audit.tx"].map { QueueID(vhost: "/", name: $0) }
         _ = state.update(.monitor(next), at: next.time)
     }
     let text = state.picture(columns: 90).joined(separator: "\n")
     #expect(text.contains("invoices lost its leader between 00:01:00 and 00:01:02 ─"))
-    #expect(text.contains("200 ms/cell"))
-    #expect(text.contains("leaders, polled every 1.00 s; confirms are not measured here"))
-    func end(of name: String) -> Substring? { state.pictured(name).dropLast(2).suffix(11) }
-    #expect(end(of: "invoices quorum")?.hasSuffix(" 0.9–3.1 s") == true)
+    #expect(text.contains("Messages in and out") && text.contains("NO LEADER  NO DELIVERY"))
+    let statuses = text.matches(of: /out .*?(\S+ s|down|none) +(\w+) │/).map { "\($0.1), \($0.2)" }
     #expect(
-        end(of: "mail classic")?.hasSuffix(" down") == true && end(of: "audit.tx classic")?.hasSuffix(" up") == true)
-    #expect(text.contains("░ possibly no leader"))
+        statuses == ["down, down", "0.9–3.1 s, unknown", "none, unknown"], "without counters, nothing is called moving")
     #expect(text.contains("by +2.0 invoices        rabbit@mq-3 elected"))
 }
 
@@ -282,7 +279,7 @@ func probe() throws {
     var recorded = console("warren.probe.x", FailoverFixture.monitor(now: 9_750))
     #expect(recorded.press(["P"]).isEmpty && recorded.status?.text.contains("records confirms itself") == true)
     var state = console("warren.probe.x", Fixture.monitor())
-    #expect(state.lines.contains { $0.contains("confirms are not measured; P starts a probe") })
+    #expect(state.lines.contains { $0.contains("Messages in and out; P probes confirms") })
     guard case .reread(let ticket, .startProbe(probeName))? = state.press(["P"]).first else {
         Issue.record("nothing was asked")
         return

@@ -52,22 +52,23 @@ func freezing() throws {
     let next = answer(13_000, state)
     _ = state.update(.monitor(next), at: next.time)
     #expect(
-        state.pictured("mail").hasSuffix("down 2.9 s… │") && state.pictured("follows").contains("live in 27s, or z"))
+        state.pictured("mail").hasSuffix("down 2.9 s… │") && state.pictured("follows").contains("─ z live"))
     #expect(!state.isPictureLive && !state.freshness.isFrozen, "the header stays live")
     #expect(state.press(["z"]).isEmpty && state.isPictureLive)
     _ = state.press(["z"])
     #expect(state.pictured("follows").contains("paused; z live"))
 }
 
-@Test("live data returns after 30 s on the screen, but not while another panel is open")
+@Test("an incident stays on the screen until the user leaves it")
 func holding() throws {
     var state = try FailoverFixture.console(now: 12_000)
     _ = state.press(["2"])
     watch(&state, at: 50_000, restart: .infinity)
     _ = state.press(["7"])
     watch(&state, at: 79_000, restart: .infinity)
+    watch(&state, at: 105_000, restart: .infinity)
     #expect(!state.isPictureLive)
-    watch(&state, at: 81_000, restart: .infinity)
+    _ = state.press(["z"])
     #expect(state.isPictureLive && state.pictured("mail").contains(String(repeating: "×", count: 40)))
 }
 
@@ -193,9 +194,10 @@ func manyEvents() throws {
 func faultMenu() throws {
     var state = try FailoverFixture.console(now: 9_750)
     var effects = state.press(["f"])
-    #expect(state.lines.contains { $0.contains("Fault: ‹ warren1 ›") })
-    #expect(state.press([.right]).isEmpty)
     #expect(state.lines.contains { $0.contains("Fault: ‹ warren2 ›") })
+    #expect(state.press([.right]).isEmpty)
+    #expect(state.lines.contains { $0.contains("Fault: ‹ warren3 ›") })
+    #expect(state.press([.left]).isEmpty)
     effects = state.press(["c"])
     guard case .reread(let ticket, let mutation)? = effects.first else {
         Issue.record("nothing was read: \(effects)")
@@ -210,7 +212,7 @@ func faultMenu() throws {
     #expect(text.contains("mail has no replica and is unavailable until the node is back."))
     #expect(state.press([.enter]).isEmpty, "the focus is on Cancel")
     #expect(state.dialog == nil)
-    effects = state.press(["f", .right, "c"])
+    effects = state.press(["f", "c"])
     guard case .reread(let second, _)? = effects.first else { return }
     _ = state.update(.reread(second, .success(.injecting(.node("warren2", .crash), reading))), at: state.now)
     #expect(state.press([.tab, .enter]) == [.perform(.inject(.node("warren2", .crash)))])
@@ -238,7 +240,7 @@ func faultWithoutNodes() throws {
 func faultyLink(key: Key, kind: LinkFault, sentence: String) throws {
     var state = try FailoverFixture.console(now: 9_750)
     let fault = Fault.link("warren1", "warren2", kind)
-    guard case .reread(let ticket, .inject(fault))? = state.press(["f", key]).first else {
+    guard case .reread(let ticket, .inject(fault))? = state.press(["f", .left, key]).first else {
         Issue.record("nothing was read")
         return
     }
@@ -268,7 +270,7 @@ func quickFault() throws {
 func barredChoice() throws {
     var state = try FailoverFixture.console(now: 9_750)
     #expect(state.press(["f", "u"]).isEmpty)
-    #expect(state.status?.text == "resume warren1: not now, it is not paused")
+    #expect(state.status?.text == "resume warren2: not now, it is not paused")
 }
 
 @Test("r restarts what is down, and says so where nothing is")

@@ -179,11 +179,11 @@ func firstLookAlone() throws {
         size: Size(columns: 80, rows: 24), panel: .failover
     ).text.split(separator: "\n")
     func cells(_ name: String) -> String? {
-        lines.first { $0.hasPrefix("│ " + name) }.map { String($0.dropFirst(21).prefix(45)) }
+        lines.first { $0.hasPrefix("│ " + name) }.map { String($0.dropFirst(21).prefix(32)) }
             .map { $0.filter { $0 != " " } }
     }
-    #expect(cells("rabbit@mq-1") == "█" && cells("rabbit@mq-2") == "×" && cells("rabbit@mq-3") == "▒")
-    #expect(cells("mail") == "×" && cells("orders") == "─")
+    #expect(names.map(cells) == ["─", "×", "─"], "the lanes follow the worst queue, which has no leader")
+    #expect(cells("mail") == "×" && cells("orders") == "·")
 }
 
 @Test("times beyond all measure, as a faulty broker may send them, are shown as the longest there are")

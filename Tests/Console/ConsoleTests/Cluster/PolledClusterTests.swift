@@ -58,10 +58,12 @@ private struct PolledCluster {
         try Fixture.console(columns: 100, rows: 30, monitor: monitor, panel: panel)
     }
 
-    /// The last word in the line of a node or a queue on the Failover panel.
+    /// The state of a node, or of a queue's leader, on the Failover panel.
     func word(of name: String) throws -> Substring? {
-        try console().picture().map { $0.split(whereSeparator: "│> ".contains) }.first { $0.first == name[...] }?
-            .last
+        let lines = try console().picture().map { $0.split(whereSeparator: "│> ".contains) }
+        guard let row = lines.firstIndex(where: { $0.first == name[...] }) else { return nil }
+        // A queue has two rows. The second ends with the statuses of its leader and of its deliveries.
+        return lines[row].contains("in") ? lines[row + 1].dropLast().last : lines[row].last
     }
 }
 
@@ -73,7 +75,7 @@ struct PolledClusterTests {
         cluster.poll()
         cluster.stop(3)
         cluster.poll(leaders: pollsLeaders)
-        #expect(try cluster.word(of: "orders") == "up" && cluster.word(of: "mq-1") == "LEADER")
+        #expect(try cluster.word(of: "orders") == "none" && cluster.word(of: "mq-1") == "LEADER")
         cluster.stop(2)
         // A node without a majority proves nothing by itself: the console must be refused twice.
         for _ in 0..<3 { cluster.poll(leaders: pollsLeaders) }

@@ -164,7 +164,7 @@ private struct Referee {
             guard stop.objections.allSatisfy({ $0.answer == .unavailable }) else { continue }
             let homes = history.queues.filter { $0.home == node }.map(\.name)
             let isSafe = lately(now) { isSafeToStop(node, at: $0) }
-            check(isSafe && stop.impact.unavailable.map(\.name) == homes, "\(claim.name) is not safe to stop")
+            check(isSafe && stop.unavailableQueues.map(\.name) == homes, "\(claim.name) is not safe to stop")
         }
         for ends in cluster.cutLinks.map({ $0.between.map(number) }) {
             check(lately(now) { history.areApart(ends[0], ends[1], at: $0) }, "the link \(ends) is not cut")

@@ -11,8 +11,9 @@ import WarrenTerminal
 /// The boxes above the timeline of a remote cluster. They show which nodes reach each other, and either the probe's
 /// results or the evidence for each node's state.
 enum ClusterStrip {
-    /// The minimum number of rows that the strip must leave for the timeline below it.
-    private static let minTimelineRows = 11
+    /// The minimum number of rows that the strip must leave for the timeline below it. The results of a probe are
+    /// shown nowhere else, so they may take more.
+    private static let minTimelineRows = (usual: 20, withProbe: 11)
     /// The range of widths for a column of the connectivity matrix.
     private static let cellWidths = 9...18
     /// The width of the matrix's REACHABLE column, which shows whether each node answers this console.
@@ -45,7 +46,8 @@ enum ClusterStrip {
         // One row for each node, and four for the borders, the heading and the summary line.
         let matrixNodeCount = pollsEachNode ? cluster.nodes.count : 0
         let height = max(matrixNodeCount, probe?.nodes.count ?? 0, 1) + 4
-        return rows - height >= minTimelineRows ? height : 0
+        let minRows = probe == nil ? minTimelineRows.usual : minTimelineRows.withProbe
+        return rows - height >= minRows ? height : 0
     }
 
     /// Draws the connectivity matrix on the left, and the probe or the evidence on the right. If only one box fits, a

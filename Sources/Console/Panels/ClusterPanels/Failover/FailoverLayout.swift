@@ -22,6 +22,8 @@ struct FailoverLayout: Hashable, Sendable {
     let queues: Range<Int>
     /// The height of each queue's bar chart, in rows.
     let queueHeight: Int
+    /// The area under the queues that explains their outages.
+    let notes: Rect
     let eventsBox: Rect?
     /// The area for the list of events, including a column for the selection marker.
     let events: Rect
@@ -33,10 +35,15 @@ struct FailoverLayout: Hashable, Sendable {
     let label: Range<Int>
     let cells: Range<Int>
     let words: Range<Int>
+    /// The column at which the first of two statuses ends; nil if a row has room for only one.
+    let firstStatusEnd: Int?
 
     /// The maximum height of the bars, in rows.
     private static let maxQueueHeight = 9
     private static let summaryHeight = 5
+    private static let maxNoteLines = 4
+    /// The width of each of two statuses, and the width of a panel that has room for both.
+    private static let flowStatus = (width: 13, minColumns: 76)
 
     /// Shares the rows among the parts in order of priority, and then places the parts from top to bottom.
     ///
@@ -46,7 +53,12 @@ struct FailoverLayout: Hashable, Sendable {
     ///   - nodes: The number of nodes.
     ///   - queueCount: The number of queues to show.
     ///   - hasBars: Whether confirms are measured, so that spare rows can make the bar charts taller.
-    init(_ size: Size, covered: Int = 0, nodes: Int, queues queueCount: Int, hasBars: Bool = true) {
+    ///   - showsFlow: Whether each queue has two charts and two statuses.
+    ///   - noteLines: The number of lines that explain the queues' outages.
+    init(
+        _ size: Size, covered: Int = 0, nodes: Int, queues queueCount: Int, hasBars: Bool = true,
+        showsFlow: Bool = false, noteLines: Int = 0
+    ) {
         let columns = size.columns
         var rowsLeft = size.rows + covered
         let isBoxed = rowsLeft >= 14
@@ -58,10 +70,13 @@ struct FailoverLayout: Hashable, Sendable {
             rowsLeft -= grantedRows
             return grantedRows
         }
+        let rowsPerQueue = showsFlow ? 2 : 1
+        // Takes the rows for up to `wish` queues, and returns the number of queues.
+        func allotQueues(_ wish: Int) -> Int { allot(min(wish, rowsLeft / rowsPerQueue) * rowsPerQueue) / rowsPerQueue }
         let summaryRows = allot(isLarge ? Self.summaryHeight : 0)
         let headerRows = allot(1)
         var safetyNoteRows = allot(isLarge ? 0 : 1)
-        var queueRows = allot(min(3, queueCount))
+        var shownQueues = allotQueues(min(showsFlow ? 2 : 3, queueCount))
         safetyNoteRows += allot(isLarge ? 0 : safetyNoteHeight - 1)
         // Reserve rows for the lower border of the timeline, and for both borders of the events.
         _ = allot(isBoxed ? 3 : 0)
@@ -72,13 +87,14 @@ struct FailoverLayout: Hashable, Sendable {
         // The events and the queues now take turns to grow.
         eventRows += allot(2 - eventRows)
         let headRows = allot(1)
-        queueRows += allot(min(queueCount, 5) - queueRows)
+        let noteRows = allot(min(noteLines, Self.maxNoteLines))
+        shownQueues += allotQueues(min(queueCount, 5) - shownQueues)
         eventRows += allot(3)
-        queueRows += allot(queueCount - queueRows)
+        shownQueues += allotQueues(queueCount - shownQueues)
         eventRows += allot(isLarge ? 3 : 1)
-        let showsAllQueues = queueRows == queueCount && queueCount > 0
+        let showsAllQueues = shownQueues == queueCount && queueCount > 0
         let extraBarHeight = hasBars && showsAllQueues ? min(Self.maxQueueHeight - 1, rowsLeft / queueCount) : 0
-        queueHeight = 1 + extraBarHeight
+        queueHeight = rowsPerQueue + extraBarHeight
         _ = allot(extraBarHeight * queueCount)
         eventRows += allot(rowsLeft)
 
@@ -97,8 +113,9 @@ struct FailoverLayout: Hashable, Sendable {
         ruler = rulerRows > 0 ? nextRows(1).lowerBound : nil
         lanes = nextRows(laneRows)
         queueHead = headRows > 0 ? nextRows(1).lowerBound : nil
-        queues = nextRows(queueRows * queueHeight)
+        queues = nextRows(shownQueues * queueHeight)
         let margin = isBoxed ? 2 : 1
+        notes = area(nextRows(noteRows), from: margin, to: columns - margin)
         safetyNote = area(nextRows(safetyNoteRows), from: margin, to: columns - margin)
         timelineBox = isBoxed ? area(top..<nextRows(1).upperBound) : nil
         let lowerRows = nextRows(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
@@ -110,7 +127,9 @@ struct FailoverLayout: Hashable, Sendable {
         replicas = replicasColumn < columns ? area(lowerRows, from: replicasColumn) : nil
 
         let labelWidth = Self.labelWidth(in: columns)
-        let statusWidth = Self.statusWidth(in: columns)
+        let hasTwoStatuses = showsFlow && columns >= Self.flowStatus.minColumns
+        let statusWidth = hasTwoStatuses ? 2 * Self.flowStatus.width - 2 : Self.statusWidth(in: columns)
+        firstStatusEnd = hasTwoStatuses ? columns - margin - Self.flowStatus.width : nil
         label = margin..<margin + labelWidth
         words = columns - margin - statusWidth..<columns - margin
         cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)

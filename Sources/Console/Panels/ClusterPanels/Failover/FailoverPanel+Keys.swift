@@ -14,7 +14,7 @@ extension PanelContext {
 
     /// The timeline with as many cells as fit in a panel of this size.
     func failoverTimeline(_ size: Size) -> FailoverTimeline {
-        failover.timeline(monitor, width: FailoverView.cellCount(size))
+        failover.timeline(monitor, width: FailoverView.cellCount(size, monitor))
     }
 
     /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
@@ -38,10 +38,12 @@ extension PanelContext {
     // MARK: Faults
 
     /// The node to suggest for a fault: the selected node, or on the Failover panel the node of the shown incident.
+    /// Before the first incident, it is the leader of the queue that the timeline follows.
     var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
         let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
-        guard let name = incident?.cause.node, panel == .failover else { return nil }
+        guard let name = incident?.cause.node else { return leaderInFocus }
+        guard panel == .failover else { return nil }
         // If the lost node is up again, suggest the leader of the selected queue instead; the menu offers the others.
         let isStillDown = monitor.cluster.nodes.contains { $0.name == name && !$0.isServing }
         return isStillDown ? name : leaderInFocus ?? name
@@ -191,7 +193,7 @@ extension FailoverPanel {
             return isFrozen ? "Paused. \(keys)" : "Live again"
         }
         let direction = action == .past ? -1 : 1
-        let didMove = step(direction, state.monitor, width: FailoverView.cellCount(state.panelSize))
+        let didMove = step(direction, state.monitor, width: FailoverView.cellCount(state.panelSize, state.monitor))
         if didMove { return keys }
         return action == .past ? "No older data" : "Already live"
     }

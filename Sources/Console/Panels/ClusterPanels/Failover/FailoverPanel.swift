@@ -11,7 +11,9 @@ package struct FailoverPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Failover", key: "7", summary: "what happens when a node fails")
     package static let polls: Set<Resource> = [.overview, .nodes, .faults, .timeline, .leadership]
     package static let noTarget = "no queue is selected"
-    package static let legend: [(part: String, meaning: String)] = [("Confirms", "each queue has its own scale")]
+    package static let legend: [(part: String, meaning: String)] = [
+        ("Confirms", "each queue has its own scale"), ("in, out", "published (even if never confirmed), and finished"),
+    ]
     package static let actions = PanelActions(both: [
         .nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe,
     ])
@@ -48,15 +50,11 @@ package struct FailoverPanel: BackgroundPanel {
 
     package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
         guard !state.showsPast else { return updateForPast(state.monitor) }
-        let isUserIdle = state.panel == .failover && state.dialog == nil && part == .queues
-        update(state.monitor, at: state.now, isUserIdle: isUserIdle)
+        update(state.monitor)
     }
 
     /// The two lists of the panel. The arrow keys move the selection in the one that has the focus.
     package enum Part: Hashable, Sendable { case queues, events }
-
-    /// How long the timeline of a failure stays on the screen after its last change, before live data returns.
-    static let holdTime = Duration.seconds(30)
 
     /// A timeline whose window no longer moves. Its figures and events are still updated.
     package struct Frozen: Sendable {
@@ -67,7 +65,7 @@ package struct FailoverPanel: BackgroundPanel {
         /// How far the window was moved, in milliseconds; negative if earlier.
         var shift = 0.0
         /// True if the timeline froze by itself after an incident, and false if the user froze it. An automatic freeze
-        /// ends on a new incident, or after ``FailoverPanel/holdTime``.
+        /// ends on a new incident.
         var isAutomatic: Bool
         /// Whether the window may move forward to the time when the failure was repaired. False if the user has chosen
         /// the incident from the list of events.
@@ -99,10 +97,9 @@ package struct FailoverPanel: BackgroundPanel {
     package private(set) var frozen: Frozen?
     /// The time of the incident that the user has dismissed in order to return to live data.
     private var dismissedIncidentAt: Double?
-    /// The countdown until the panel returns to live data. `changeAt` is the time of the newest incident or repair, and
-    /// `since` is when the countdown of ``holdTime`` was last restarted.
-    private var countdown: (changeAt: Double, since: Duration)?
-    /// Whether the newest incident or repair has been shown for ``holdTime``.
+    /// The time of the newest incident or repair.
+    private var lastChangeAt: Double?
+    /// Whether the user views a past moment at which the newest incident can no longer be drawn.
     private var hasExpired = false
 
     /// The recording that the timeline is drawn from: the frozen copy if there is one, or else the live one.
@@ -115,13 +112,6 @@ package struct FailoverPanel: BackgroundPanel {
         return wasDismissed || hasExpired ? nil : incident
     }
 
-    /// The time until live data returns by itself; nil if no countdown runs, or the user has chosen what is shown.
-    func timeUntilLive(at now: Duration) -> Duration? {
-        let isFrozenByUser = frozen?.isAutomatic == false
-        guard !isFrozenByUser, let countdown else { return nil }
-        return max(.zero, Self.holdTime - (now - countdown.since))
-    }
-
     /// The timeline to draw, `width` cells wide: the frozen one, or that of the current recording.
     package func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = recording(monitor)
@@ -132,16 +122,18 @@ package struct FailoverPanel: BackgroundPanel {
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
-    /// The rows of queues: first those that were down, then the other watched queues, then the unwatched ones.
+    /// The rows of queues: the watched queues with the worst first, then the unwatched ones.
     package func rows(_ monitor: MonitorState) -> [Row] {
         let recording = recording(monitor)
         let incident = frozen?.incident ?? recording.incidents.last
         let downQueueIDs = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
         let downQueues = recording.queues.filter { downQueueIDs.contains($0.id) }
         let otherQueues = recording.queues.filter { !downQueueIDs.contains($0.id) }
-        let recordedRows = (downQueues + otherQueues).map {
-            Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id))
-        }
+        let worstFirst =
+            recording.isPolled
+            ? timeline(monitor, width: 1).queues.map { ($0.id, $0.type) }
+            : (downQueues + otherQueues).map { ($0.id, $0.type) }
+        let recordedRows = worstFirst.map { Row(id: $0, type: $1.rawValue, isWatched: monitor.watched.contains($0)) }
         let listedQueues = monitor.queues.value?.items ?? []
         func type(_ id: QueueID) -> String { listedQueues.first { $0.id == id }?.failoverType ?? "" }
         func isRecorded(_ id: QueueID) -> Bool { recordedRows.contains { $0.id == id } }
@@ -156,9 +148,9 @@ package struct FailoverPanel: BackgroundPanel {
     // MARK: Updates
 
     /// Updates the panel from the monitor. A frozen timeline receives the new data. A live timeline freezes soon after
-    /// an incident, to keep the confirm counts from around that time. `isUserIdle` means that the panel is on the
-    /// screen and the user is not busy with a dialog or the events.
-    package mutating func update(_ monitor: MonitorState, at now: Duration, isUserIdle: Bool) {
+    /// an incident, to keep the confirm counts from around that time.
+    package mutating func update(_ monitor: MonitorState) {
+        hasExpired = false
         let recording = monitor.clusterLog
         if let selectedID = selection, !rows(monitor).contains(where: { $0.id == selectedID }) { selection = nil }
         frozen?.recording.catchUp(with: recording)
@@ -166,34 +158,17 @@ package struct FailoverPanel: BackgroundPanel {
         let frozenTime = frozen?.recording.now ?? 0
         if recording.now < frozenTime { frozen = nil }
         guard let newestIncident = recording.incidents.last else { return }
-        updateCountdown(after: newestIncident, in: recording, at: now, isUserIdle: isUserIdle)
+        unfreezeIfOutdated(by: newestIncident, in: recording)
         freezeAfterIncident(recording)
     }
 
-    /// Runs the countdown to live data, and unfreezes the timeline when it ends. The countdown restarts on each new
-    /// incident or repair, and whenever the user is not idle.
-    private mutating func updateCountdown(
-        after newestIncident: Incident, in recording: ClusterLog, at now: Duration, isUserIdle: Bool
-    ) {
-        let lastChangeAt = recording.repair(after: newestIncident)?.upperBound ?? newestIncident.at
-        let isNewChange = countdown?.changeAt != lastChangeAt
-        if isNewChange {
-            hasExpired = false
-            // Unfreeze for a new incident. Also unfreeze for a late repair, which the frozen recording may not cover.
-            let isNewIncident = frozen?.incident?.at != newestIncident.at
-            let isLateRepair = lastChangeAt - newestIncident.at > Incident.repairSpan
-            let isOutdated = isNewIncident || isLateRepair
-            if frozen?.isAutomatic == true, isOutdated { frozen = nil }
-        }
-        // A polled timeline keeps growing while a node is unavailable, so keep restarting a countdown that has not
-        // ended yet. A timeline that the broker records covers only a limited time after the incident.
-        let keepsGrowing = recording.isPolled && recording.nodes.contains(where: \.isAway)
-        let extendsCountdown = keepsGrowing && !hasExpired
-        if isNewChange || !isUserIdle || extendsCountdown { countdown = (lastChangeAt, now) }
-        if timeUntilLive(at: now) == .zero {
-            frozen = nil
-            hasExpired = true
-        }
+    /// Ends an automatic freeze for a new incident, and for a late repair, which the frozen recording may not cover.
+    private mutating func unfreezeIfOutdated(by newestIncident: Incident, in recording: ClusterLog) {
+        let changeAt = recording.repair(after: newestIncident)?.upperBound ?? newestIncident.at
+        guard exchange(&lastChangeAt, with: changeAt) != changeAt, frozen?.isAutomatic == true else { return }
+        let isNewIncident = frozen?.incident?.at != newestIncident.at
+        let isLateRepair = changeAt - newestIncident.at > Incident.repairSpan
+        if isNewIncident || isLateRepair { frozen = nil }
     }
 
     /// Freezes the timeline automatically once the recording extends `FailoverWindow.after` past the incident.
@@ -209,13 +184,12 @@ package struct FailoverPanel: BackgroundPanel {
     /// recording no longer has the confirms from the time of the incident.
     private static let pastIncidentMilliseconds = 55_000.0
 
-    /// Updates the panel while the user views an earlier state of the monitor. Nothing is frozen or counted down then,
+    /// Updates the panel while the user views an earlier state of the monitor. Nothing is frozen then,
     /// so the incident's age alone decides whether it is shown.
     mutating func updateForPast(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         frozen = nil
-        countdown = nil
-        if let incident = recording.incidents.last {
+        if !recording.isPolled, let incident = recording.incidents.last {
             hasExpired = recording.now - incident.at > Self.pastIncidentMilliseconds
         } else {
             hasExpired = false
@@ -257,7 +231,8 @@ package struct FailoverPanel: BackgroundPanel {
         let newShift = frozenTimeline.shift + Double(step) * millisecondsPerCell * cellsPerStep
         let newWindow = window.moved(by: newShift - frozenTimeline.shift)
         let now = frozenTimeline.recording.now
-        let overlapsRecording = newWindow.start < now && newWindow.end > now - Self.maxScrollBack
+        let oldestTime = min(now - Self.maxScrollBack, frozenTimeline.incident?.begin ?? now)
+        let overlapsRecording = newWindow.start < now && newWindow.end > oldestTime
         guard overlapsRecording else {
             if wasLive { frozen = nil }
             return false
@@ -267,7 +242,7 @@ package struct FailoverPanel: BackgroundPanel {
         return true
     }
 
-    /// How far back the window can be moved, in milliseconds.
+    /// How far back the window can be moved without an incident, in milliseconds.
     private static let maxScrollBack = Double(ClusterTimeline.secondsMax) * 1_000
 
     /// Freezes the timeline on an incident that the user has chosen, until the user returns to live data.
@@ -321,7 +296,7 @@ package struct FailoverPanel: BackgroundPanel {
     /// The queue to which actions apply: the selected one, or else the recording's default queue, or else the first
     /// row.
     package func target(_ monitor: MonitorState) -> QueueID? {
-        selection ?? recording(monitor).defaultFocus?.id ?? rows(monitor).first?.id
+        selection ?? timeline(monitor, width: 1).focus ?? rows(monitor).first?.id
     }
 
     /// The list of watched queues with the selected queue added or removed; nil if no queue is selected, or if adding

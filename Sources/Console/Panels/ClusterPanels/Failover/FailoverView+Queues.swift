@@ -19,7 +19,7 @@ extension FailoverView {
         _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
         _ state: any PanelContext, row: Int, _ canvas: inout Canvas
     ) {
-        let text = queueHeading(rows, timeline, state)
+        let text = queueHeading(rows, state)
         let columns = canvas.size.columns
         if layout.timelineBox != nil {
             let line = "├" + String(repeating: "─", count: max(0, columns - 2)) + "┤"
@@ -29,27 +29,26 @@ extension FailoverView {
         // Each side of the heading has the inset and one space.
         let maxTextWidth = columns - 2 * (borderTextInset + 1)
         let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, maxTextWidth)) ", .header, column: start, row: row)
-        let note = hidden > 0 ? " \(hidden) not shown " : ""
+        let hiddenLines = timeline.queues.suffix(max(0, hidden))
+        let hidesNoPause =
+            state.failover.selection == nil && hiddenLines.count == hidden
+            && hiddenLines.allSatisfy { !$0.wasDown && [.moving, .idle].contains($0.flow?.delivery) }
+        let hiddenText = hidesNoPause ? "more had no pause" : "not shown"
+        let note = hidden > 0 ? " \(hidden) \(hiddenText) " : ""
         let noteEnd = columns - borderTextInset
         if textEnd + TextWidth.of(note) < noteEnd { canvas.put(note, .dim, endingAt: noteEnd, row: row) }
     }
 
-    /// The heading above the queues' charts. It says whether they show confirms, or only when each queue had a leader.
+    /// The heading above the queues' charts. It says whether they show confirms or the broker's counters.
     private static func queueHeading(
-        _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ state: any PanelContext
+        _ rows: [FailoverPanel.Row], _ state: any PanelContext
     ) -> String {
         let watchedCount = rows.count(where: \.isWatched)
-        let measuresConfirms = timeline.queues.contains(where: \.isMeasured)
-        let isPolled = !state.monitor.recordsTimeline
-        if isPolled, !measuresConfirms {
-            let isProbeRunning = state.monitor.probe?.hasEnded == false
-            let canStartProbe = !isProbeRunning && state.refusal(of: .probe) == nil
-            if canStartProbe {
-                return "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
-            }
-            let text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
-            let wasProbeStarted = state.monitor.probe != nil
-            return wasProbeStarted ? text : text + "; confirms are not measured here"
+        if !state.monitor.recordsTimeline {
+            let hasTraffic = state.monitor.overview.value?.countsMessages != false
+            let subject = hasTraffic ? "Messages in and out" : "The broker counts no messages"
+            let canStartProbe = state.monitor.probe?.hasEnded != false && state.refusal(of: .probe) == nil
+            return subject + (canStartProbe ? "; \(state.keyName(of: .probe)) probes confirms" : "")
         }
         if watchedCount == 1, rows.count == 1 { return "Confirms" }
         let countText = watchedCount == rows.count ? "\(watchedCount)" : "\(watchedCount) of \(rows.count)"
@@ -71,7 +70,9 @@ extension FailoverView {
             previous: 0, selected: selectedIndex ?? 0, visible: max(1, fittingCount), count: rows.count)
         let bottomLines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
         let visibleRows = Array(rows.dropFirst(top).prefix(fittingCount))
-        let labels = labels(of: visibleRows, width: layout.label.count)
+        let showsFlow = state.monitor.clusterLog.isPolled
+        let labels =
+            showsFlow ? flowLabels(of: visibleRows, layout) : labels(of: visibleRows, width: layout.label.count)
         for ((row, label), line) in zip(zip(visibleRows, labels), bottomLines) {
             drawQueue(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
         }
@@ -83,9 +84,12 @@ extension FailoverView {
         _ row: FailoverPanel.Row, _ label: (name: String, type: String), isSelected: Bool, _ timeline: FailoverTimeline,
         _ layout: FailoverLayout, _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
     ) {
+        // With two charts, the name is beside the upper one and the type beside the lower one.
+        let nameLine = state.monitor.clusterLog.isPolled ? line - 1 : line
         let showsSelection = isSelected && !state.isSnapshot
         if showsSelection {
-            canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: line)
+            canvas.put(
+                state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: nameLine)
         }
         let queue = timeline.queues.first { $0.id == row.id }
         let nameRole: ThemeRole =
@@ -98,8 +102,8 @@ extension FailoverView {
             } else {
                 .dim
             }
-        let nameWidth = canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
-        let typeColumn = layout.label.lowerBound + nameWidth + 1
+        let nameWidth = canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: nameLine)
+        let typeColumn = layout.label.lowerBound + (nameLine == line ? nameWidth + 1 : 0)
         canvas.put(label.type, .dim, column: typeColumn, row: line, width: max(0, layout.label.upperBound - typeColumn))
         guard let queue else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
@@ -107,11 +111,18 @@ extension FailoverView {
                 TextWidth.cutEnd(text, layout.cells.count), .dim, column: layout.cells.lowerBound, row: line)
             return
         }
-        drawCells(queue, timeline.window, layout, state, row: line, &canvas)
+        if let flow = queue.flow {
+            drawFlow(flow, of: queue, timeline, layout, state, row: nameLine, &canvas)
+        } else {
+            drawCells(queue, timeline.window, layout, state, row: line, &canvas)
+        }
+        let statusEnd = layout.firstStatusEnd ?? layout.words.upperBound
         let (statusText, role) =
             state.monitor.cluster.isOutOfContact
-            ? ("unknown", .warning) : status(of: queue, timeline, width: layout.words.count)
-        canvas.put(statusText, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
+            ? ("unknown", .warning) : status(of: queue, timeline, width: statusEnd - layout.words.lowerBound)
+        canvas.put(
+            statusText, state.showsOldFigures ? .stale : role, endingAt: statusEnd,
+            row: layout.firstStatusEnd == nil ? nameLine : line)
     }
 
     /// The name and type labels that fit in `width`. The type is shortened to one letter before the name is truncated,
@@ -171,7 +182,7 @@ extension FailoverView {
     }
 
     /// Fills the full height of these cells of a chart with a character.
-    private static func fillCells(
+    static func fillCells(
         _ cells: some Sequence<Int>, _ sign: Character, _ role: ThemeRole, in area: Rect, _ canvas: inout Canvas
     ) {
         for cell in cells {
@@ -216,12 +227,15 @@ extension FailoverView {
         }
         // While an outage lasts, its duration is shown instead of "minority".
         if queue.isInMinority, queue.outage.isOver { return ("minority", .critical) }
+        if queue.smallSide != nil, queue.leaderlessTime == nil { return ("one side", .warning) }
         guard queue.isMeasured else { return (FailoverWords.leadership(queue), queue.leadershipRole) }
         if timeline.isLive, queue.outage.isOver {
             return confirmRate(of: queue, timeline)
         }
         let outage = FailoverWords.outage(queue)
-        guard let outcome = takeover(of: queue.id, timeline) else { return (outage, queue.outageRole) }
+        guard let outcome = queue.waitedForClient ? "client" : takeover(of: queue.id, timeline) else {
+            return (outage, queue.outageRole)
+        }
         // For example "elected 850 ms", but "elected, no gap".
         let hasDuration = queue.outage.gap != nil
         let combinedText = outcome + (hasDuration ? " " : ", ") + outage
@@ -252,14 +266,16 @@ extension FailoverView {
     ) {
         let maxNameWidth = 18
         let focusedQueue = timeline.focus.map { TextWidth.cutMiddle($0.name, maxNameWidth) } ?? "nothing"
-        let gapMeaning = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
+        let showsFlow = state.monitor.clusterLog.isPolled
+        let gapMeaning = showsFlow ? "messages waited" : "outage"
+        let flowEntries: [(Character, ThemeRole, String)] = showsFlow ? [(unobservedSign, .dim, "not observed")] : []
         let meanings: [(NodeLane.Phase, String)] = [
             (.down, "down"), (.leader, "leads \(focusedQueue)"), (.follower, "follows"), (.starting, "starting"),
             (.cutOff, "cut off"), (.minority, "minority"), (.unknown, "unknown"),
         ]
         let shownPhases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
         let phaseEntries = shownPhases.map { phase, meaning in (phase.look.sign, phase.look.role, meaning) }
-        let entries = [(gapSign(state.glyphs), ThemeRole.warning, gapMeaning)] + phaseEntries
+        let entries = [(gapSign(state.glyphs), ThemeRole.warning, gapMeaning)] + flowEntries + phaseEntries
         let signAndSpacesWidth = 4
         var pen = borderTextInset
         for (sign, role, meaning) in entries {

@@ -54,8 +54,8 @@ extension FailoverView {
         ]
     }
 
-    /// The three rows of the Outage box. They name the watched queues that were down, those whose publishers had to
-    /// wait, and those that had no gap in their confirms. A row without queues says why it is empty.
+    /// The three rows of the Outage box. They name the watched queues that were down, those whose clients had to
+    /// wait, and those that had no gap in their traffic. A row without queues says why it is empty.
     private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
         func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else emptyText: String)
             -> Figure
@@ -66,9 +66,14 @@ extension FailoverView {
         let downQueues = timeline.queues.filter(isDown)
         let otherQueues = timeline.queues.filter { !isDown($0) }
         let haveRecovered = !downQueues.isEmpty && downQueues.allSatisfy { $0.leader != nil }
-        let delayedQueues = otherQueues.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
-        let gaplessQueues = otherQueues.filter { $0.outage == .none }
-        let isMeasured = !otherQueues.contains { $0.outage == .notMeasured }
+        let delayedQueues = otherQueues.filter { $0.outage.gap != nil || $0.isAffected }
+        let gaplessQueues = otherQueues.filter { queue in
+            guard let flow = queue.flow else { return queue.outage == .none }
+            return timeline.incident != nil && flow.delivery == .moving && !queue.isAffected
+        }
+        let isMeasured = otherQueues.allSatisfy {
+            $0.outage != .notMeasured || ($0.flow?.delivery ?? .unknown) != .unknown
+        }
         let emptyTextAfterIncident = isMeasured ? "none" : "not measured"
         // Without an incident there is no outage to report on.
         let emptyText = timeline.incident == nil ? Figures.notProvided : emptyTextAfterIncident
@@ -132,6 +137,7 @@ extension FailoverView {
         -> Phrase
     {
         if node.state == .unknown || recording.cluster.isOutOfContact { return ("? unknown", .warning) }
+        if node.state == .cutOff { return (isLeader && isOnline ? "/ leader" : "/ cut off", .warning) }
         if !node.state.isServing || !isOnline { return ("× offline", .critical) }
         return isLeader ? ("● leader", .good) : ("○ follower", .text)
     }

@@ -57,6 +57,9 @@ enum FailoverView {
             drawQueueHead(rows, hidden: hiddenCount, timeline, layout, state, row: row, &canvas)
         }
         drawQueues(visibleRows, timeline, layout, state, &canvas)
+        if let text = explanation(timeline, state), layout.notes.rows > 0 {
+            canvas.draw(in: layout.notes) { putWrapped(text, .warning, &$0) }
+        }
         FailoverEventsView.draw(timeline, layout, state, &canvas)
         if let area = layout.replicas { drawReplicas(rows, state, in: area, &canvas) }
         if layout.safetyNote.rows > 0 { canvas.draw(in: layout.safetyNote) { drawSafetyNote(state, &$0) } }
@@ -67,7 +70,10 @@ enum FailoverView {
     ) -> FailoverLayout {
         FailoverLayout(
             size, covered: state.coveredRows, nodes: timeline.lanes.count, queues: queueCount,
-            hasBars: timeline.queues.contains(where: \.isMeasured))
+            hasBars: timeline.queues.contains(where: \.isMeasured), showsFlow: state.monitor.clusterLog.isPolled,
+            noteLines: explanation(timeline, state).map {
+                TextWidth.wrap($0, TitledBox.inside(Rect(size)).columns).count
+            } ?? 0)
     }
 
     /// Draws wrapped text from the top of a canvas. If the text does not fit, its last visible line ends in "…".
@@ -87,16 +93,13 @@ enum FailoverView {
         guard !state.isSnapshot, !state.showsPast else { return nil }
         if timeline.isLive, state.failover.frozen == nil { return nil }
         let key = state.keyName(of: .pause)
-        guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
-        let log = state.monitor.clusterLog
-        // The countdown keeps restarting while a polled node is unavailable, so it is not shown.
-        if log.isPolled, log.nodes.contains(where: \.isAway) { return "\(key) shows the last seconds" }
-        let secondsLeft = Int((time / .seconds(1)).rounded(.up))
-        return "live in \(secondsLeft)s, or \(key)"
+        return state.failover.frozen?.isAutomatic == false ? "paused; \(key) live" : "\(key) live"
     }
 
     /// How many cells wide the timeline is in a panel of this size.
-    static func cellCount(_ size: Size) -> Int { FailoverLayout(size, nodes: 0, queues: 0).cells.count }
+    static func cellCount(_ size: Size, _ monitor: MonitorState) -> Int {
+        FailoverLayout(size, nodes: 0, queues: 0, showsFlow: monitor.clusterLog.isPolled).cells.count
+    }
 
     /// The rows to show: normally the watched queues, but all queues if the selected queue is unwatched or none is
     /// watched.
@@ -268,15 +271,12 @@ enum FailoverView {
             TextWidth.cutEnd("\(cellDurationText(timeline.window.cell))/cell", layout.label.count), .dim,
             column: layout.label.lowerBound,
             row: row)
-        let isMeasured = timeline.queues.contains(where: \.isMeasured)
-        let title =
-            switch (isMeasured, timeline.isLive) {
-            case (true, true): "CONFIRMS"
-            case (true, false): "OUTAGE"
-            case (false, true): "LEADER"
-            case (false, false): "NO LEADER"
-            }
-        canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
+        let confirmsTitle = timeline.isLive ? "CONFIRMS" : "OUTAGE"
+        let title = timeline.queues.contains(where: \.isMeasured) ? confirmsTitle : "NO LEADER"
+        canvas.put(title, .header, endingAt: layout.firstStatusEnd ?? layout.words.upperBound, row: row)
+        if layout.firstStatusEnd != nil {
+            canvas.put("NO DELIVERY", .header, endingAt: layout.words.upperBound, row: row)
+        }
         drawTicks(timeline, layout, row: row, &canvas)
     }
 

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenChanges
 package import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenMonitor
@@ -16,15 +17,15 @@ package struct StopAnswer: Sendable {
     /// the only node.
     init?(_ node: String, _ monitor: MonitorState) {
         guard monitor.cluster.nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
-        let check = StopCheck(of: node, monitor)
+        let check = StopCheck(of: node, monitor, clients: monitor[ClosedClients.byNode].map { $0[node] })
         // The objections are sorted with the most serious answer first.
         guard let answer = check.objections.first?.answer else {
             word = "yes"
-            reason = "no queue would stop"
+            reason = (["no queue would stop"] + check.notes).joined(separator: "; ")
             role = .good
             return
         }
-        word = answer == .unavailable ? "\(Figures.count(check.impact.unavailable.count)) unavailable" : answer.rawValue
+        word = answer == .unavailable ? "\(Figures.count(check.unavailableQueues.count)) unavailable" : answer.rawValue
         reason = check.objections.filter { $0.answer == answer }.map(\.reason).joined(separator: "; ")
         role = answer == .no ? .critical : .warning
     }

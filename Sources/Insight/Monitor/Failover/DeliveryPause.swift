@@ -1,0 +1,118 @@
+package import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// A time after a failure in which a queue held messages, and its consumers neither got nor finished any.
+package struct DeliveryPause: Hashable, Sendable {
+    /// The failure of the only node to which the queue's active consumers were connected.
+    package struct Cause: Hashable, Sendable {
+        package let failure: ClusterLog.Period
+        /// How long RabbitMQ keeps a standby consumer waiting; nil if there is no standby, or no such wait.
+        package let standbyTimeout: Milliseconds?
+    }
+
+    /// Statistics that arrive late can look like a shorter pause.
+    package static let minLength = 3 * QueueFlow.step
+    /// A pause is put down to a failure only if it is this many times as long as the queue's pauses at other times.
+    fileprivate static let margin = 1.25
+
+    package var from: Milliseconds
+    package var until: Milliseconds
+    /// The time without samples in the pause or next to it, by which it may have been longer than ``length``.
+    package var unobserved: Milliseconds = 0
+    /// For how long it was seen.
+    package var length: Milliseconds
+    /// Whether a later sample shows its end.
+    package var isOver = false
+    package var cause: Cause?
+}
+
+extension ClusterLog {
+    /// The pauses of a queue that began during a failure of a node or a link, oldest first. A backlog without
+    /// consumers has none, and neither has a consumer that pauses as long at other times.
+    package func deliveryPauses(of queue: QueueID) -> [DeliveryPause] {
+        guard let flow = flows[queue: queue] else { return [] }
+        let failures = failureTimes
+        func failure(at start: Milliseconds) -> ClosedRange<Milliseconds>? {
+            failures.first { $0.overlaps(start - DeliveryPause.minLength...start + FlowWatch.reportingDelay) }
+        }
+        let standstills = flow.standstills(despiteReturnsAt: failures.map(\.upperBound).filter { $0 < now })
+        let usualLength = standstills.filter { failure(at: $0.from) == nil }.map(\.length).max() ?? 0
+        return standstills.compactMap { standstill in
+            guard let failure = failure(at: standstill.from), standstill.length >= DeliveryPause.minLength,
+                standstill.length > usualLength * DeliveryPause.margin
+            else { return nil }
+            var pause = standstill
+            let lastSeenAt = flow.samples.keys.map(QueueFlow.start).filter { $0 < pause.from }.max() ?? -.infinity
+            pause.unobserved += max(0, pause.from - max(lastSeenAt + QueueFlow.step, failure.lowerBound))
+            pause.cause = cause(of: pause, in: flow)
+            return pause
+        }
+    }
+
+    /// The times in which a node or a link may have been out of order, sorted by their beginnings.
+    private var failureTimes: [ClosedRange<Milliseconds>] {
+        let periods = nodes.flatMap { self.periods(ofNode: $0.name) } + linkPeriods
+        let ends =
+            periods.filter { $0.state != .unknown }.map { ($0.begin.earliest, $0.end?.at ?? now) }
+            + events.filter { $0.kind == .restarted }.map { ($0.earliest, $0.at) }
+        return ends.sorted(by: <).map { $0...max($0, $1) }
+    }
+
+    private func cause(of pause: DeliveryPause, in flow: QueueFlow) -> DeliveryPause.Cause? {
+        let failures = nodes.flatMap { periods(ofNode: $0.name) }.filter {
+            $0.state?.isAway == true && $0.from < pause.until && $0.until > pause.from
+        }
+        let readings = flow.consumers.sorted { $0.key < $1.key }.map { (at: QueueFlow.start(of: $0), consumers: $1) }
+        let before = readings.last { $0.at <= pause.from && !$0.consumers.activeNodes.isEmpty }?.consumers
+        let during = readings.first { $0.at > pause.from && $0.at < pause.until }?.consumers
+        // A queue that was not watched before gives itself away by a standby without an active consumer.
+        let hasOnlyStandby = during?.activeNodes == [] && during?.hasStandby == true
+        let failure = failures.first { period in
+            guard let before else { return hasOnlyStandby && failures.count == 1 }
+            return before.activeNodes == [period.begin.node]
+        }
+        guard let failure, let consumers = during ?? before else { return nil }
+        return DeliveryPause.Cause(
+            failure: failure, standbyTimeout: consumers.hasStandby ? consumers.disconnectedTimeout : nil)
+    }
+}
+
+extension QueueFlow {
+    private static let maxFalseStartSteps = 2
+
+    /// The runs of samples with messages but without deliveries, oldest first.
+    ///
+    /// - Parameter returns: When nodes came back. Such a node still counts deliveries to clients that have left, so
+    ///   these do not end a pause unless the backlog shrinks.
+    fileprivate func standstills(despiteReturnsAt returns: [Milliseconds]) -> [DeliveryPause] {
+        let steps = samples.sorted { $0.key < $1.key }
+        func isFalseStart(_ index: Int, _ sample: Sample) -> Bool {
+            let followsReturn = returns.contains { abs(Self.start(of: index) - $0) <= FlowWatch.reportingDelay }
+            let next = steps.first { $0.key > index && $0.key - index <= Self.maxFalseStartSteps && !$0.value.isMoving }
+            return followsReturn && next?.value.depth ?? 0 > sample.depth
+        }
+        let runs = steps.split { index, sample in
+            guard !sample.isMoving else { return !isFalseStart(index, sample) }
+            // The depth is reported about a step later than the publishes.
+            let fills = sample.published > 0 && samples[index + 1]?.depth ?? 0 > 0
+            return sample.depth <= 0 && !fills
+        }
+        return runs.filter { expectsDeliveries(atDepths: $0.map(\.value.depth)) }.map { run in
+            let from = Self.start(of: run[run.startIndex].key)
+            let until = Self.start(of: run[run.endIndex - 1].key) + Self.step
+            let length = Double(run.count) * Self.step
+            let seenOverAt = steps[run.endIndex...].first.map { Self.start(of: $0.key) }
+            return DeliveryPause(
+                from: from, until: until, unobserved: (seenOverAt ?? until) - from - length, length: length,
+                isOver: seenOverAt != nil)
+        }
+    }
+
+    /// Whether counters that stand still mean a pause. If they have never moved, they may have been lost with a node,
+    /// but the consumers may also use a protocol that is not counted. Only a steadily growing depth tells these apart.
+    private func expectsDeliveries(atDepths depths: [Int]) -> Bool {
+        if samples.values.contains(where: \.isMoving) { return true }
+        let hasConsumers = consumers.values.contains { $0.hasStandby || !$0.activeNodes.isEmpty }
+        return hasConsumers && depths == depths.sorted() && depths.first != depths.last
+    }
+}

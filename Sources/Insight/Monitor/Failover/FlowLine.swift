@@ -1,0 +1,64 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// The traffic of one queue in the cells of a timeline, and what it says about the queue's deliveries.
+package struct FlowLine: Hashable, Sendable {
+    package enum Delivery: Hashable, Sendable {
+        /// The longest pause.
+        case paused(DeliveryPause)
+        /// Consumers got messages, and did not pause for unusually long.
+        case moving
+        /// Nothing was delivered, but nothing was expected to be.
+        case idle
+        /// A pause could have been missed.
+        case unknown
+    }
+
+    /// Messages per second for each cell; nil if it was not observed.
+    package let published: [Double?]
+    package let finished: [Double?]
+    /// The cells in which messages waited without a delivery.
+    package let pausedCells: [Int]
+    package let delivery: Delivery
+
+    package var pause: DeliveryPause? { if case .paused(let pause) = delivery { pause } else { nil } }
+
+    /// - Parameter times: The time for which ``delivery`` is judged.
+    init(of queue: QueueID, in log: ClusterLog, window: FailoverWindow, judging times: ClosedRange<Milliseconds>) {
+        let samples = log.flows[queue: queue]?.samples ?? [:]
+        let pauses = log.deliveryPauses(of: queue)
+        let middles = (0..<window.count).map { window.time(of: $0) + window.cell / 2 }
+        // A cell that is wider than a step shows the mean of its steps.
+        let reach = max(0, window.cell - QueueFlow.step) / 2
+        let samplesByCell = middles.map { middle in
+            (QueueFlow.index(at: middle - reach)...QueueFlow.index(at: middle + reach)).compactMap { samples[$0] }
+        }
+        func means(_ figure: (QueueFlow.Sample) -> Double) -> [Double?] {
+            samplesByCell.map { $0.isEmpty ? nil : $0.map(figure).reduce(0, +) / Double($0.count) }
+        }
+        published = means(\.published)
+        finished = means(\.finished)
+        pausedCells = middles.indices.filter { cell in
+            !samplesByCell[cell].isEmpty
+                && pauses.contains { $0.from - reach <= middles[cell] && middles[cell] < $0.until + reach }
+        }
+        let judgedPauses = pauses.filter { $0.until > times.lowerBound && $0.from < times.upperBound }
+        delivery =
+            judgedPauses.max { $0.length < $1.length }.map(Delivery.paused)
+            ?? Self.delivery(samples, during: times, now: log.now)
+    }
+
+    /// What the samples say about a time in which no pause was found.
+    private static func delivery(
+        _ samples: [Int: QueueFlow.Sample], during times: ClosedRange<Milliseconds>, now: Milliseconds
+    ) -> Delivery {
+        let end = min(times.upperBound, times.lowerBound + FlowWatch.retention, now - FlowWatch.reportingDelay)
+        let steps = stride(from: times.lowerBound, to: end, by: QueueFlow.step).map { samples[QueueFlow.index(at: $0)] }
+        let observed = steps.compactMap { $0 }
+        let longestGap = steps.split { $0 != nil }.map(\.count).max() ?? 0
+        let minSteps = QueueFlow.index(at: DeliveryPause.minLength)
+        guard observed.count > minSteps, longestGap < minSteps else { return .unknown }
+        // The first step began before the failure.
+        return observed.dropFirst().contains(where: \.isMoving) ? .moving : .idle
+    }
+}
