@@ -1,5 +1,6 @@
 """Starts brokers and other programs so that none outlives its starter, and talks to brokers. Needs Linux, and no package."""
 import base64
+import fcntl
 import json
 import os
 import pathlib
@@ -20,6 +21,20 @@ FREE_PORTS = ["--amqp-port", "0", "--http-port", "0"]
 # Each start of a node fills a journal segment with zeros, which is 32 MiB by default.
 SEGMENT_KIB = 1024
 SMALL_SEGMENTS = ["--segment-size", SEGMENT_KIB]
+
+
+def installed_packages(requirements, name):
+    """Installs the packages of a requirements file into .build/NAME once. Returns that directory."""
+    folder = HERE.parents[2] / ".build" / name
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "installed", "a+") as installed:
+        fcntl.flock(installed, fcntl.LOCK_EX)
+        installed.seek(0)
+        if installed.read() != requirements.read_text():
+            output(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", folder, "-r", requirements, seconds=900)
+            installed.truncate(0)
+            installed.write(requirements.read_text())
+    return folder
 
 
 def eventually(condition, what, seconds=PATIENCE):

@@ -1,7 +1,6 @@
 """The options, a fixture for each kind of broker, and the time limit of a test."""
 import collections
 import contextlib
-import fcntl
 import os
 import random
 import signal
@@ -14,7 +13,7 @@ import xmlrpc.server
 import pytest
 
 import rabbitmq_release
-from brokers import HERE, SMALL_SEGMENTS, Broker, RabbitMQ, Warren, output
+from brokers import HERE, SMALL_SEGMENTS, Broker, RabbitMQ, Warren, installed_packages, output
 from place import Place
 
 # For each test. Each round, sequence or minute that an option asks for adds a minute.
@@ -178,14 +177,6 @@ def place(new_place, request, product):
 @pytest.fixture(scope="session")
 def other_clients():
     """Installs requirements-long.txt into .build once, and makes its packages importable. Returns their directory."""
-    requirements, folder = HERE / "requirements-long.txt", HERE.parents[2] / ".build/python-long"
-    folder.mkdir(parents=True, exist_ok=True)
-    with open(folder / "installed", "a+") as installed:
-        fcntl.flock(installed, fcntl.LOCK_EX)
-        installed.seek(0)
-        if installed.read() != requirements.read_text():
-            output(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", folder, "-r", requirements, seconds=900)
-            installed.truncate(0)
-            installed.write(requirements.read_text())
+    folder = installed_packages(HERE / "requirements-long.txt", "python-long")
     sys.path.append(str(folder))
     return folder

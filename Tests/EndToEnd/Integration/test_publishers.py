@@ -13,7 +13,7 @@ import pytest
 
 import debian_packages
 from amqp import PATIENCE
-from brokers import HERE, eventually, output, tethered
+from brokers import HERE, eventually, installed_packages, output, tethered
 from terminal import Console
 
 APPLICATIONS = HERE / "publishers"
@@ -47,15 +47,7 @@ pytestmark = [
 @pytest.fixture(scope="session")
 def python():
     """Installs publishers/requirements.txt into .build once. Returns the command of a Python that has only those packages."""
-    requirements, folder = APPLICATIONS / "requirements.txt", BUILD / "python-publishers"
-    folder.mkdir(parents=True, exist_ok=True)
-    with open(folder / "installed", "a+") as installed:
-        fcntl.flock(installed, fcntl.LOCK_EX)
-        installed.seek(0)
-        if installed.read() != requirements.read_text():
-            output(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", folder, "-r", requirements, seconds=900)
-            installed.truncate(0)
-            installed.write(requirements.read_text())
+    folder = installed_packages(APPLICATIONS / "requirements.txt", "python-publishers")
     return ["env", f"PYTHONPATH={folder}", sys.executable, "-S", "-Wignore"]
 
 

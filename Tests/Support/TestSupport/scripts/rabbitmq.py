@@ -54,6 +54,8 @@ CALLS = {
     "stop-vhosts": "lists:foreach(fun({_, P, _, _}) -> supervisor:terminate_child({rabbit_vhost_sup_sup, N}, P) end, supervisor:which_children({rabbit_vhost_sup_sup, N}))",
     "stall": "lists:foreach(fun({_, P, _, _}) -> sys:suspend(P) end, supervisor:which_children({osiris_server_sup, N}))",
     "unstall": "lists:foreach(fun({_, P, _, _}) -> sys:resume(P) end, supervisor:which_children({osiris_server_sup, N}))",
+    "stall-disk": "sys:suspend({ra_log_wal, N})",
+    "unstall-disk": "sys:resume({ra_log_wal, N})",
     "forget": "rpc:call(First, rabbit_db_cluster, forget_member, [N, false])",
     "join": "rpc:call(N, rabbit_db_cluster, join, [First, disc])",
     "grow": "begin rpc:call(First, rabbit_quorum_queue, grow, [N, <<>>, <<>>, all]), ok end",
