@@ -1,4 +1,4 @@
-"""Takes the tour of `warren demo` in tmux, and writes the README's pictures. `make` starts this script."""
+"""Takes the tour of `warren demo`, watches a RabbitMQ fail over, and writes the README's pictures. `make` starts this script."""
 
 import os
 import re
@@ -8,6 +8,10 @@ import tempfile
 import time
 
 import drawing
+
+TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../Tests")
+sys.path += [TESTS + "/EndToEnd/Integration", TESTS + "/Support/TestSupport/scripts"]
+from applications import QUORUM, SINGLE_ACTIVE, Application, failure, running_cluster
 
 COLUMNS, ROWS = 120, 34
 # The stills show a larger terminal.
@@ -25,15 +29,15 @@ TERMINFO = f"""tmux-direct|tmux in direct colour,
 """
 
 
-class Demo:
-    """The demo in a terminal of its own, with a home folder of its own."""
+class Terminal:
+    """Warren in a terminal of its own, with a home folder of its own."""
 
-    def __init__(self, warren, folder):
+    def __init__(self, folder, *command):
         self.socket = folder + "/tmux"
         subprocess.run(["tic", "-x", "-o", folder + "/.terminfo", "-"], input=TERMINFO, text=True, check=True)
         environment = [f"HOME={folder}", f"TMPDIR={folder}", "TERM=tmux-direct", "LC_ALL=C.UTF-8"]
         size = ["-x", str(COLUMNS), "-y", str(ROWS)]
-        self.tmux("new-session", "-d", *size, "env", "-i", *environment, warren, "demo", ";", "set", "status", "off")
+        self.tmux("new-session", "-d", *size, "env", "-i", *environment, *command, ";", "set", "status", "off")
         self.pid = int(self.tmux("display-message", "-p", "#{pane_pid}"))
 
     def tmux(self, *arguments):
@@ -82,7 +86,7 @@ class Demo:
         return screen
 
     def end(self):
-        """Ends the demo, and waits until it has removed its files."""
+        """Ends Warren, and waits until it has removed its files."""
         self.tmux("kill-server")
         end = time.monotonic() + 30
         while os.path.exists(f"/proc/{self.pid}/cwd") and time.monotonic() < end:
@@ -127,14 +131,30 @@ def record(demo):
     watch(5)
     for number in range(1, 7):
         take_step(number)
-        if number == 2:
-            # The status message of the restart covers a border for five seconds.
-            time.sleep(2)
-            stills["failover"] = demo.still()
     demo.press("1")
     time.sleep(6)
     watch(4, shown=1)
     return frames, stills
+
+
+def record_failover(warren, home):
+    """The Failover panel on a RabbitMQ 4.3 cluster, after the node of a single active consumer was killed."""
+    with running_cluster() as cluster:
+        Application(cluster, "ledger", 0, 0, [1, 2], SINGLE_ACTIVE)
+        Application(cluster, "orders", 1, 0, [2], QUORUM)
+        Application(cluster, "payments", 2, 0, [2], QUORUM)
+        Application(cluster, "mail", 1, 0, [2], {})
+        console = Terminal(home, warren, *cluster.urls)
+        try:
+            console.wait_for("nodes 3/3")
+            console.press("7")
+            time.sleep(WARM_UP_SECONDS)
+            with failure(cluster, "kill", [1]):
+                console.wait_for(r"none +\d\S+ s │")
+                time.sleep(10)
+                return console.still()
+        finally:
+            console.end()
 
 
 def write(frames, stills, folder):
@@ -153,11 +173,13 @@ def write(frames, stills, folder):
 
 def main(warren, folder):
     with tempfile.TemporaryDirectory() as home:
-        demo = Demo(os.path.abspath(warren), home)
+        demo = Terminal(home, os.path.abspath(warren), "demo")
         try:
             frames, stills = record(demo)
         finally:
             demo.end()
+    with tempfile.TemporaryDirectory() as home:
+        stills["failover"] = record_failover(os.path.abspath(warren), home)
     write(frames, stills, folder)
 
 
