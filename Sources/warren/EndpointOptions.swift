@@ -147,6 +147,7 @@ struct EndpointOptions: ParsableArguments {
         if let savedContext { plan.tunnel = try await Tunnel.open(savedContext) }
         plan.password = try login.password()
         if plan.password == nil { plan.password = try await savedContext?.password?.read(environment: environment) }
+        plan.metricsPassword = try await savedContext?.metricsLogin?.password.read(environment: environment)
         plan.firstToken = try await savedContext?.token?.read(.token, environment: environment)
         return plan
     }

@@ -11,6 +11,8 @@ package struct Context: Hashable, Sendable {
     package var amqpURLs: [String] = []
     /// URLs of the Prometheus endpoints of the nodes, or only "off"; if empty, the broker's listeners are used.
     package var metricsURLs: [String] = []
+    /// The login for ``metricsURLs``, if they require one.
+    package var metricsLogin: MetricsLogin?
     /// The user's name; `nil` to take it from the environment.
     package var user: String?
     /// Where the password comes from; `nil` to take it from the environment.
@@ -58,6 +60,12 @@ package struct Context: Hashable, Sendable {
     /// The environment variables that hold the passwords and tokens of any context. They are hidden from the tunnel
     /// command.
     var secretVariables = Notify().secretVariables
+}
+
+/// A user of the Prometheus endpoints, which hosted brokers require.
+package struct MetricsLogin: Hashable, Sendable {
+    package let user: String
+    package let password: PasswordSource
 }
 
 /// The colour that marks a context. The theme decides the shade.

@@ -11,6 +11,7 @@ import Yams
 ///     urls: [https://mq-a.example, https://mq-b.example]   # or url: with one
 ///     amqp: amqps://mq-a.example?cacertfile=/etc/mq/ca.pem   # default: the listeners that the broker reports
 ///     metrics: [http://mq-a.example:15692, http://mq-b.example:15692]   # or off; default: the listeners too
+///     metrics_user: scraper   # with metrics_password_file, _command or _env; sent only to those addresses
 ///     user: ops
 ///     password_command: [pass, show, mq]     # or password_file:, password_env:, and with mode 0600 password:
 ///     # or instead of both token_command:, token_file: or token_env:
@@ -50,7 +51,8 @@ package struct ContextFile: Sendable {
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
-        "copies", "patience", "max_wait", "accept",
+        "copies", "patience", "max_wait", "accept", "metrics_user", "metrics_password", "metrics_password_file",
+        "metrics_password_command", "metrics_password_env",
     ]
 
     /// Reads the contexts from `path`, or by default from `$XDG_CONFIG_HOME/warren/config.yaml`. If the default file
@@ -86,7 +88,7 @@ package struct ContextFile: Sendable {
         }
         var contexts = try readContexts(list, in: yaml, file: file, mode: mode, home: home)
         // Collect the variables that hold any context's secret, to hide them from the notify and tunnel commands.
-        let secretSources = contexts.flatMap { [$0.password, $0.token] }
+        let secretSources = contexts.flatMap { [$0.password, $0.token, $0.metricsLogin?.password] }
         for case .environment(let name)? in secretSources {
             notify.secretVariables.insert(name)
         }
@@ -161,6 +163,7 @@ private struct ContextReader {
         try checkLogin()
         let context = Context(
             name: name, urls: try urls(node), amqpURLs: try amqpURLs(), metricsURLs: try metricsURLs(),
+            metricsLogin: try metricsLogin(mode: mode),
             user: try text("user"),
             password: try source(.password, mode: mode), token: try source(.token, mode: mode),
             authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
@@ -289,21 +292,37 @@ private struct ContextReader {
 
     /// Where the password or the token comes from, based on the field that is set; nil if no field is set. A
     /// password that is written in the file itself is accepted only if `mode` keeps other users out.
-    private func source(_ secret: PasswordSource.Secret, mode: Int) throws(FileError) -> PasswordSource? {
-        let field = Self.secretFields.first { $0.hasPrefix(secret.rawValue) && given[$0] != nil }
-        guard let field else { return nil }
+    private func source(_ secret: PasswordSource.Secret, prefix: String = "", mode: Int) throws(FileError)
+        -> PasswordSource?
+    {
+        let fields = Self.secretFields.filter { $0.hasPrefix(secret.rawValue) }.map { prefix + $0 }
+        guard let field = fields.first(where: { given[$0] != nil }) else { return nil }
         if field.hasSuffix("_command") {
             return try command(field, example: "[pass, show, mq]").map(PasswordSource.command)
         }
+        if field.hasSuffix("_env") { return try text(field).map(PasswordSource.environment) }
+        if field.hasSuffix("_file") { return try file(field).map(PasswordSource.file) }
         guard let text = try text(field) else { return nil }
-        switch field {
-        case "password_env", "token_env": return .environment(text)
-        case "password_file", "token_file": return try file(field).map(PasswordSource.file)
-        default:
-            // The field is `password`.
-            try checkPrivate(mode, field, otherwise: "use password_file, password_command or password_env")
-            return .plain(text)
+        try checkPrivate(mode, field, otherwise: "use \(field)_file, \(field)_command or \(field)_env")
+        return .plain(text)
+    }
+
+    /// - Throws: Unless the user, one source of the password and the addresses are all given, or no login is.
+    private func metricsLogin(mode: Int) throws(FileError) -> MetricsLogin? {
+        let passwordFields = given.keys.filter { $0.hasPrefix("metrics_password") }.sorted()
+        guard let field = passwordFields.first ?? given["metrics_user"].map({ _ in "metrics_user" }),
+            let node = given[field]
+        else { return nil }
+        guard let user = try text("metrics_user"), passwordFields.count == 1,
+            let password = try source(.password, prefix: "metrics_", mode: mode)
+        else {
+            throw yaml.error(
+                node, "\(path).\(field)", "give metrics_user and one password, such as metrics_password_file")
         }
+        guard !(try metricsURLs()).isEmpty else {
+            throw yaml.error(node, "\(path).\(field)", "a login is sent only to the addresses in 'metrics'; add them")
+        }
+        return MetricsLogin(user: user, password: password)
     }
 
     /// Throws if `field`, which holds a password, is set in a file that other users have access to.

@@ -25,9 +25,7 @@ extension EndpointCapabilities {
         let version = overview.rabbitmqVersion ?? overview.productVersion ?? ""
         self.init(product: .rabbitMQ, version: version, sortsAndFilters: true, listsAllNodes: true, hasPolicies: true)
         listsWithoutStatistics = has(.queuesWithoutStatistics)
-        // With statistics disabled, RabbitMQ keeps no history, and a queue list with `columns=` has no counts.
-        guard overview.statisticsDisabled != true else { return }
         countableQueues = overview.objectTotals.queues
-        keepsHistory = true
+        keepsHistory = overview.statisticsDisabled != true
     }
 }

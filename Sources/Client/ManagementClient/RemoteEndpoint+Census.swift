@@ -11,6 +11,8 @@ extension RemoteEndpoint: QueueCounting {
     struct Recent {
         var overview: Overview?
         var vhosts: (list: [VhostInfo], at: ContinuousClock.Instant)?
+        /// Nil until the nodes have been listed.
+        var runningNodes: [String]?
         var downNodes: [String] = []
         /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
@@ -18,6 +20,19 @@ extension RemoteEndpoint: QueueCounting {
         /// only for the same `vhost`, and while the same nodes provide metrics (`answeringNodes`).
         var queuesOnNodesWithoutMetrics:
             (entries: [QueueCounts.Entry], vhost: String?, answeringNodes: [String], at: ContinuousClock.Instant)?
+
+        mutating func record(_ nodes: [NodeInfo]) {
+            runningNodes = nodes.filter { $0.running != false }.map(\.name)
+            downNodes = nodes.filter { $0.running == false }.map(\.name)
+        }
+
+        /// The overview from which the addresses of the metrics are taken. Without statistics, RabbitMQ lists no
+        /// listeners (findings/overview-without-statistics-has-no-listeners.sh), so the default port is assumed.
+        var metricsOverview: Overview? {
+            guard var overview, overview.statisticsDisabled == true, overview.listeners.isEmpty else { return overview }
+            overview.listeners = (runningNodes ?? []).map(MetricsAddresses.defaultListener)
+            return overview
+        }
     }
 
     /// How long the list of vhosts is cached, and so how long queues stay visible after a permission is revoked.
@@ -28,6 +43,8 @@ extension RemoteEndpoint: QueueCounting {
     /// fetching a sorted page is cheaper there than listing all queues.
     package func census(vhost: String?) async throws(EndpointError) -> QueueCounts? {
         let capabilities = try await capabilities()
+        // Without statistics, a list with `columns=` has no counts.
+        let countsOverAPI = capabilities.has(.countsQueuesOverAPI) && !areStatisticsOff
         switch try await scrape(vhost: vhost, capabilities) {
         case .success(var census):
             // If a node is known to be down, give that as the reason why its counts are missing.
@@ -36,10 +53,10 @@ extension RemoteEndpoint: QueueCounting {
                 census.missing.append(.init(node: node, reason: "it is down"))
             }
             if census.missing.isEmpty { return census }
-            guard capabilities.has(.countsQueuesOverAPI) else { return nil }
+            guard countsOverAPI else { return nil }
             return try await addingQueuesOfMissingNodes(to: census, vhost: vhost)
         case .failure(let failure):
-            guard capabilities.has(.countsQueuesOverAPI) else { return nil }
+            guard countsOverAPI else { return nil }
             return try await censusFromManagementAPI(vhost: vhost, because: failure.reason)
         }
     }
@@ -113,7 +130,7 @@ extension RemoteEndpoint: QueueCounting {
         vhost: String?, _ capabilities: EndpointCapabilities
     ) async throws(EndpointError) -> Result<QueueCounts, MetricsScraper.Failure> {
         if scraper.addresses.isOff { return .failure(.init(reason: "metrics are switched off")) }
-        let (cachedOverview, cachedVhosts) = recent.withLock { ($0.overview, $0.vhosts) }
+        let (cachedOverview, cachedVhosts) = recent.withLock { ($0.metricsOverview, $0.vhosts) }
         let overview = if let cachedOverview { cachedOverview } else { try await self.overview() }
         let allVhosts =
             if let cachedVhosts, .now - cachedVhosts.at < Self.vhostsLifetime { cachedVhosts.list } else {
@@ -144,7 +161,9 @@ extension RemoteEndpoint: QueueCounting {
             let hasConfiguredAddresses = !scraper.addresses.named.isEmpty
             let usesManagementPort = broker.has(.metricsOnManagementPort) && !hasConfiguredAddresses
             guard usesManagementPort else {
-                return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
+                let scrape = try await scraper.scrape(
+                    Series.Family.counts, overview, vhosts: permittedVhosts, only: vhost)
+                return .success(QueueCounts(scrape.nodes, missing: scrape.missing))
             }
             // LavinMQ does not list its metrics port, and serves the same metrics on the management port.
             let reading = try await MetricsScraper.read(

@@ -4,10 +4,26 @@ package import WarrenManagementModel
 /// Lists and details of everything but queues.
 extension RemoteEndpoint {
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        var page: Page<ExchangeInfo> = try await list(
-            "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
-        for index in page.items.indices { translateNames(of: &page.items[index]) }
+        var page: Page<ExchangeInfo> = try await list(.exchanges, request, name: \.name, vhost: \.vhost)
+        page.items = await completed(page.items)
         return page
+    }
+
+    package func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
+        guard let exchanges: [ExchangeInfo] = try await wholeList(.exchanges, in: vhost) else {
+            return try await everyPage(in: vhost, exchanges)
+        }
+        return await completed(exchanges)
+    }
+
+    private func completed(_ exchanges: [ExchangeInfo]) async -> [ExchangeInfo] {
+        let figures = await figures()
+        return exchanges.map { listed in
+            var exchange = listed
+            translateNames(of: &exchange)
+            figures?.complete(&exchange)
+            return exchange
+        }
     }
 
     /// - Throws: `notFound` if the queue or exchange does not exist.
@@ -27,19 +43,47 @@ extension RemoteEndpoint {
     /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
     /// - Throws: `forbidden`, which names that tag, if the broker refuses the list altogether.
     package func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
-        let page: Page<ConnectionInfo> = try await list(
-            "/api/connections", request, what: "the list of connections", name: \.name, vhost: \.vhost,
-            tag: "monitoring")
+        let page: Page<ConnectionInfo> = try await list(.connections, request, name: \.name, vhost: \.vhost)
+        await clients.learn(page.items, areAll: request == ListRequest() && page.isWhole)
         // With its metrics collector disabled, RabbitMQ lists no connections, so they are requested user by user
         // instead.
         guard page.totalCount == 0, areStatisticsOff else { return page }
         return request.page(of: try await trackedConnections(), name: \.name, vhost: \.vhost)
     }
 
+    package func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
+        guard let connections: [ConnectionInfo] = try await wholeList(.connections, in: vhost) else {
+            return try await everyPage(in: vhost, connections)
+        }
+        await clients.learn(connections, areAll: vhost == nil)
+        guard connections.isEmpty, areStatisticsOff else { return connections }
+        return try await trackedConnections().filter { vhost == nil || $0.vhost.exact == vhost.exact }
+    }
+
+    /// A long list has only the names of the clients that are known already, so that it costs one request.
+    package func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
+        if let channels = await channelsFromMetrics() {
+            return channels.filter { vhost == nil || $0.vhost.exact == vhost.exact }
+        }
+        guard let channels: [ChannelInfo] = try await wholeList(.channels, in: vhost) else {
+            return try await everyPage(in: vhost, channels)
+        }
+        let isShort = channels.count <= EndpointCapabilities.largestPage
+        return await addingClientNames(to: channels, at: \.connectionDetails, mayAsk: isShort)
+    }
+
+    /// Nil unless the metrics replace the statistics.
+    private func channelsFromMetrics() async -> [ChannelInfo]? {
+        guard let figures = await figures(), figures.problem == nil else { return nil }
+        return figures.channels
+    }
+
     /// - Throws: `forbidden` without the tag monitoring.
     package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
-        var page: Page<ChannelInfo> = try await list(
-            "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
+        if let channels = await channelsFromMetrics() {
+            return request.page(of: channels, name: \.name, vhost: \.vhost)
+        }
+        var page: Page<ChannelInfo> = try await list(.channels, request, name: \.name, vhost: \.vhost)
         let correctedChannels = page.items.map(correctingLavinMQReturns(in:))
         // The broker reports only the connection of a channel, so look up the name of its client.
         page.items = await addingClientNames(to: correctedChannels)
@@ -48,6 +92,13 @@ extension RemoteEndpoint {
 
     /// - Throws: `notFound` if the channel is closed, `forbidden` without the tag monitoring.
     package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
+        if let channels = await channelsFromMetrics() {
+            guard var channel = channels.first(where: { $0.name == name }) else { throw .notFound("channel '\(name)'") }
+            channel.consumerDetails = try await consumers(vhost: channel.vhost).filter {
+                $0.channelDetails?.name == name
+            }
+            return channel
+        }
         let path = "/api/channels/\(name.percentEncoded)"
         let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
         let correctedChannel = correctingLavinMQReturns(in: channel)
@@ -56,6 +107,7 @@ extension RemoteEndpoint {
 
     /// The consumers of a vhost, or of all that the user may see.
     package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
+        if let consumers = await figures()?.consumers(in: vhost) { return consumers }
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let consumers: [ConsumerInfo] = try await getList(
             "/api/consumers\(scope)", "the list of consumers", tag: "management"
@@ -91,13 +143,14 @@ extension RemoteEndpoint {
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let vhosts: [VhostInfo] = try await listedVhosts()
         let closedNames = try await closedVhosts(among: vhosts.map(\.name))
-        let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
+        var list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost
             vhost.isClosed = closedNames.contains(vhost.name.exact)
             removeUnroutableCount(from: &vhost)
             return vhost
         }
-        recent.withLock { $0.vhosts = (list, .now) }
+        await figures()?.complete(&list)
+        recent.withLock { [list] in $0.vhosts = (list, .now) }
         return list
     }
 
@@ -120,41 +173,55 @@ extension RemoteEndpoint {
         return closedNames
     }
 
+    /// A whole list in one request; nil if the broker's pages are the cheaper way.
+    ///
+    /// - Throws: Also if the reply exceeds ``RemoteLimits/maxReplySize``, which bounds the memory that it takes.
+    private func wholeList<Item: Decodable & Sendable>(_ kind: ListKind, in vhost: String?) async throws(EndpointError)
+        -> [Item]?
+    {
+        guard try await capabilities().has(.buildsWholeLists) else { return nil }
+        return try await getList(kind.path(in: vhost), kind.title(in: vhost), tag: kind.tag).items
+    }
+
     /// The requested page of a list, or the first page if the list has shrunk and that page no longer exists.
     private func list<Item: Decodable & Sendable>(
-        _ path: String, _ request: ListRequest, what: String, name: (Item) -> String,
-        vhost vhostOf: (Item) -> String?, tag: String
+        _ kind: ListKind, _ request: ListRequest, name: (Item) -> String, vhost vhostOf: (Item) -> String?
     ) async throws(EndpointError) -> Page<Item> {
         var request = request
         do throws(EndpointError) {
-            return try await page(path, request, what, name, vhostOf, tag)
+            return try await page(kind, request, name, vhostOf)
         } catch .refused(_, let reason) where request.page > 1 && reason.hasPrefix(Self.pageOutOfRange) {
             request.page = 1
-            return try await page(path, request, what, name, vhostOf, tag)
+            return try await page(kind, request, name, vhostOf)
         }
     }
 
     /// Requests one page of a list. If the broker sends the whole list instead, it is filtered and paged here, using
-    /// `name` and `vhostOf`. `what` and `tag` are for error messages.
+    /// `name` and `vhostOf`.
     private func page<Item: Decodable & Sendable>(
-        _ path: String, _ request: ListRequest, _ what: String, _ name: (Item) -> String,
-        _ vhostOf: (Item) -> String?, _ tag: String
+        _ kind: ListKind, _ request: ListRequest, _ name: (Item) -> String, _ vhostOf: (Item) -> String?
     ) async throws(EndpointError) -> Page<Item> {
-        // A vhost's exchanges are at `/api/exchanges/VHOST`, but its connections and channels are at
-        // `/api/vhosts/VHOST/KIND`.
-        var scopedPath = path
-        if let vhost = request.vhost {
-            let kind = path.dropFirst("/api/".count)
-            scopedPath =
-                kind == "exchanges"
-                ? "/api/exchanges/\(vhost.percentEncoded)" : "/api/vhosts/\(vhost.percentEncoded)/\(kind)"
-        }
-        // A request for one vhost usually fails because of that vhost, so the error names it instead of the list.
-        let nameInErrors = Self.title(ofVhost: request.vhost) ?? what
-        let list: RemoteList<Item> = try await getList(scopedPath + request.query, nameInErrors, tag: tag)
+        let list: RemoteList<Item> = try await getList(
+            kind.path(in: request.vhost) + request.query, kind.title(in: request.vhost), tag: kind.tag)
         switch list {
         case .page(let page): return page
         case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)
         }
     }
+}
+
+/// A list that has pages, but is not sorted by the broker.
+private enum ListKind: String {
+    case exchanges, connections, channels
+
+    /// The user tag that the list requires.
+    var tag: String { self == .exchanges ? "management" : "monitoring" }
+
+    func path(in vhost: String?) -> String {
+        guard let vhost = vhost?.percentEncoded else { return "/api/\(rawValue)" }
+        return self == .exchanges ? "/api/exchanges/\(vhost)" : "/api/vhosts/\(vhost)/\(rawValue)"
+    }
+
+    /// A request for one vhost usually fails because of that vhost, so its error names the vhost instead of the list.
+    func title(in vhost: String?) -> String { RemoteEndpoint.title(ofVhost: vhost) ?? "the list of \(rawValue)" }
 }

@@ -7,7 +7,7 @@ package import WarrenManagementModel
 extension RemoteEndpoint {
     /// Reads the size of a node's write-ahead log from the Prometheus family `ra_metrics`.
     package func writeAheadLog(ofNode name: String) async -> WriteAheadLog? {
-        await readings(.raft, on: [name]).first?.writeAheadLog
+        await readings([.raft], on: [name]).first?.writeAheadLog
     }
 
     /// Reads what a node uses its memory for (`GET /api/nodes/NAME?memory=true&binary=true`).

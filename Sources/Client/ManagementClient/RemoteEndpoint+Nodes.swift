@@ -78,24 +78,24 @@ extension RemoteEndpoint: NodeAsking {
 
     /// The Raft term of each quorum queue on a node, from its Prometheus metrics. These take 5 kB for each queue.
     package func terms(on node: String) async -> [QueueID: Int]? {
-        await readings(.raft, on: [node]).first?.terms
+        await readings([.raft], on: [node]).first?.terms
     }
 
     /// The message counts of the queues on these nodes, from Prometheus. Only vhosts in which the user had permissions
     /// at the last listing are included.
     package func depths(on nodes: [String]) async -> [QueueCounts.Entry]? {
-        let readings = await readings(.counts, on: nodes)
+        let readings = await readings(Series.Family.counts, on: nodes)
         return readings.isEmpty ? nil : QueueCounts(readings).entries
     }
 
-    /// Reads one family of metrics from these nodes. The result is empty if metrics are switched off, or if the
+    /// Reads some families of metrics from these nodes. The result is empty if metrics are switched off, or if the
     /// overview and the vhosts have not been read yet.
-    func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
+    func readings(_ families: [Series.Family], on nodes: [String]) async -> [NodeMetrics] {
         // Use the last overview and vhosts, because new requests for them may hang.
-        let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
+        let (overview, vhosts) = recent.withLock { ($0.metricsOverview, $0.vhosts?.list) }
         guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }
         let permittedVhosts = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
-        return await scraper.readings(family, on: nodes, overview, vhosts: permittedVhosts)
+        return await scraper.readings(families, on: nodes, overview, vhosts: permittedVhosts)
     }
 }
 

@@ -20,6 +20,9 @@ extension RemoteEndpoint {
             totalsRequest.withStatistics = false
             var page = try await queues(totalsRequest, capabilities)
             try await addSettings(to: &page, of: request)
+            if let figures = await figures() {
+                for index in page.items.indices { figures.complete(&page.items[index]) }
+            }
             return page
         }
     }

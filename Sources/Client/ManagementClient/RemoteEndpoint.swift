@@ -24,6 +24,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     package let address: String
     let transport: HTTPTransport
     let scraper: MetricsScraper
+    let figureSource = FigureSource()
     let links: NodeLinks
     let recent = Mutex(Recent())
     let cachedCapabilities = Mutex<EndpointCapabilities?>(nil)
@@ -51,6 +52,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         guard url.isEncrypted || proxies.isPrivate(url.hostName) || allowInsecure else {
             throw .insecure(address: url.address)
         }
+        if let address = metrics.insecureAddress(proxies), !allowInsecure { throw .insecure(address: address) }
         address = url.address
         let tls = try tls.configuration()
         let proxy: ProxyServer?
@@ -82,6 +84,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         let overview = try await overviewOfVerifiedBroker()
         var capabilities = try await probe(EndpointCapabilities(remote: overview))
         capabilities.user = try await user()
+        capabilities.initialTotals = overview.objectTotals
         Logger.client.conclusions(capabilities, from: overview, at: address)
         cachedCapabilities.withLock { $0 = capabilities }
         return capabilities
@@ -92,7 +95,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     private func overviewOfVerifiedBroker() async throws(EndpointError) -> Overview {
         let reason: String
         do throws(EndpointError) {
-            let overview = try await overview()
+            let overview = try await reportedOverview()
             if overview.namesBroker { return overview }
             reason = "the response is not from a broker"
         } catch {
@@ -118,9 +121,16 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
     }
 
-    /// Reads the overview (`GET /api/overview`), without statistics if those are failing. The reply is also kept for
-    /// other requests, and its listeners tell this endpoint where to send heartbeats to the other nodes.
+    /// Reads the overview (`GET /api/overview`). If statistics are switched off, its figures come from the metrics.
     package func overview() async throws(EndpointError) -> Overview {
+        var overview = try await reportedOverview()
+        await figures()?.complete(&overview)
+        return overview
+    }
+
+    /// The overview as the broker sends it, without statistics if those are failing. The reply is also kept for other
+    /// requests, and its listeners tell this endpoint where to send heartbeats to the other nodes.
+    private func reportedOverview() async throws(EndpointError) -> Overview {
         var overview: Overview = try await readWithFallback(.overview) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/overview" + Self.query(withStatistics: withStatistics), "the overview", tag: "management")
@@ -140,7 +150,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
         for (index, endpoint) in endpoints.enumerated() {
             do throws(EndpointError) {
-                return (index, try await endpoint.overview())
+                return (index, try await endpoint.reportedOverview())
             } catch .timedOut(let address, _) {
                 // Callers take `timedOut` to mean that a change may have been made. This request only reads, so report
                 // it as `unreachable`.
@@ -163,7 +173,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
         // A reply without statistics lacks the alarms, so they take another request.
         if areStatisticsOff || didStatisticsFail(for: .nodes) { try await addAlarms(to: &nodes) }
         try await addDiskAlarm(to: &nodes)
-        recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
+        recent.withLock { [nodes] in $0.record(nodes) }
+        // The alarms must not wait for the metrics.
+        if let figures = await figures(patience: .zero) {
+            for index in nodes.indices { figures.complete(&nodes[index]) }
+        }
         discardCapabilitiesIfVersionsChanged(on: nodes)
         return nodes.sorted { $0.name < $1.name }
     }
@@ -185,6 +199,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         addNode(to: &queue)
         if areStatisticsOff || areStatisticsFailing { try await addCounts(to: &queue, title: Self.title("queue", id)) }
         if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
+        await figures()?.complete(&queue, withConsumers: true)
         return queue
     }
 

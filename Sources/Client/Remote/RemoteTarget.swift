@@ -30,6 +30,8 @@ package struct RemoteTarget: Sendable {
         package var metricsURLs: [String]
         /// The option or context field that `metricsURLs` came from, for error messages.
         package var metricsName: String
+        /// The password of the context's login for the metrics.
+        package var metricsPassword: String?
         package var allowsInsecure: Bool
         package var tls: ClientTLSFiles
         let proxies: ProxyRules
@@ -64,6 +66,15 @@ package struct RemoteTarget: Sendable {
                 authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
         }
 
+        /// The context's login for the metrics. It is not sent to addresses from the command line.
+        fileprivate var metricsLogin: Credentials? {
+            guard let user = context?.metricsLogin?.user, let metricsPassword, metricsURLs == context?.metricsURLs
+            else {
+                return nil
+            }
+            return Credentials(user: user, password: metricsPassword)
+        }
+
         /// Checks whether a broker at `url` accepts the login, and throws if not. It serves as a `Connector.Knock`.
         @Sendable package func tryLogin(at url: String, as login: Login?) async throws {
             var plan = self
@@ -90,7 +101,9 @@ package struct RemoteTarget: Sendable {
     ///
     /// - Throws: ``Problem``, `ConfigurationError` or `PasswordMissing` if the plan is invalid or incomplete.
     package init(_ plan: Plan) throws {
-        let metrics = try Problem.reading(plan.metricsName) { try MetricsAddresses(plan.metricsURLs) }
+        let metrics = try Problem.reading(plan.metricsName) {
+            try MetricsAddresses(plan.metricsURLs, login: plan.metricsLogin)
+        }
         let nodes = try Self.makeEndpoints(for: plan, metrics: metrics)
         guard let first = nodes.first else { throw ConfigurationError.notAnAddress }
         endpoints = nodes.map(\.endpoint)
@@ -137,6 +150,8 @@ package struct RemoteTarget: Sendable {
         var plan = Plan(context, environment: [:])
         plan.login = login
         plan.tunnel = try await Tunnel.open(context)
+        plan.metricsPassword = try await context.metricsLogin?.password.readInBackground(
+            environment: ProcessInfo.processInfo.environment)
         if login == nil {
             plan.password = try await context.password?.readInBackground(
                 environment: ProcessInfo.processInfo.environment)

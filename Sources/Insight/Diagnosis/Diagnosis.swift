@@ -58,6 +58,9 @@ package struct Diagnosis: Sendable {
     /// Whether the consumers must come with each ``DetailRequest/queue(_:)``, because their list is incomplete.
     package var lacksConsumers: Bool { observations.lacksConsumers }
 
+    /// Whether the broker keeps the samples that come with a ``DetailRequest/queue(_:)``.
+    package var canAskForSamples: Bool { observations.keepsSamples }
+
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
     package mutating func record(_ reading: Reading, at now: Seconds) { observations.record(reading, at: now) }
 

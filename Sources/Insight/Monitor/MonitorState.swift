@@ -113,7 +113,7 @@ package struct MonitorState: Sendable {
     }
 
     /// Whether the operator has switched the broker's statistics off.
-    package var areStatisticsOff: Bool { overview.value?.statisticsDisabled == true }
+    package var areStatisticsOff: Bool { overview.value?.lacksFigures == true }
 
     /// Whether faults can be injected into the endpoint's nodes and links.
     package var injectsFaults: Bool { capabilities?.injectsFaults == true }

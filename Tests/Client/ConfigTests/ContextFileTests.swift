@@ -20,6 +20,23 @@ func metricsOfAContext() throws {
     #expect(throws: FileError.self) { try metrics("http://ops:secret@a") }
 }
 
+@Test("a login for the metrics requires their addresses, a user and one password, which is hidden from commands")
+func metricsLogin() throws {
+    func context(_ fields: String) throws -> Context? {
+        try parse("contexts: {mq: {url: https://mq, \(fields)}}").contexts.first
+    }
+    let complete = try context("metrics: [https://a], metrics_user: scraper, metrics_password_env: SCRAPER")
+    #expect(complete?.metricsLogin == MetricsLogin(user: "scraper", password: .environment("SCRAPER")))
+    #expect(complete?.password == nil && complete?.secretVariables.contains("SCRAPER") == true)
+    for fields in [
+        "metrics_user: scraper, metrics_password_env: A", "metrics: [https://a], metrics_user: scraper",
+        "metrics: [https://a], metrics_password_env: A",
+        "metrics: [https://a], metrics_user: u, metrics_password: readable",
+    ] {
+        #expect(throws: FileError.self) { try context(fields) }
+    }
+}
+
 @Test("a context names a proxy, switches proxies off, or leaves them to the environment")
 func proxyOfAContext() throws {
     func rules(_ field: String, mode: Int = 0o644) throws -> ProxyRules? {

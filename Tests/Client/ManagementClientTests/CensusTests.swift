@@ -30,20 +30,25 @@ import WarrenTestSupport
         "the term of a quorum queue is read under its names on RabbitMQ 3.13.7 and 4.3.6",
         arguments: ["term_total", "term"])
     func terms(name: String) {
-        var reader = MetricsReader(.raft, vhosts: nil)
+        var reader = MetricsReader([.raft], vhosts: nil)
         let text = "rabbitmq_detailed_raft_\(name) 1\nrabbitmq_detailed_raft_\(name){vhost=\"/\",queue=\"q\"} 3\n"
         Array(text.utf8).withUnsafeBytes { reader.read($0) }
-        #expect(reader.terms == [QueueID(vhost: "/", name: "q"): 3])
+        #expect(reader.metrics.terms == [QueueID(vhost: "/", name: "q"): 3])
     }
 
     private func read(_ text: String, in size: Int = .max) -> (entries: [Entry], problem: String?) {
+        let reader = reader(of: text, in: size)
+        return (reader.metrics.entries, reader.problem)
+    }
+
+    private func reader(of text: String, in size: Int = .max) -> MetricsReader {
         var reader = MetricsReader(vhosts: ["/"])
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             rest.prefix(size).withUnsafeBytes { reader.read($0) }
             rest = rest.dropFirst(size)
         }
-        return (reader.finish(as: reader.node), reader.problem)
+        return reader
     }
 
     private func entry(_ name: String, _ node: String, _ ready: Int) -> Entry {
@@ -68,8 +73,7 @@ import WarrenTestSupport
             let counters = ["orders", "deleted"].map {
                 #"rabbitmq_detailed_queue_messages_acked_total{vhost="/",queue="\#($0)"} 4"# + "\n"
             }
-            let entries = read(counters.joined() + Self.metrics(node: "a@h", leads: leads)).entries
-            return MetricsScraper.NodeMetrics(node: "a@h", entries: entries, replyTime: .zero)
+            return reader(of: counters.joined() + Self.metrics(node: "a@h", leads: leads)).metrics
         }
         #expect(
             QueueCounts(nodes).entries.map { "\($0.id.name) \($0.ready ?? 0) \($0.settled ?? 0)" } == ["orders 5 8"])
@@ -86,7 +90,7 @@ import WarrenTestSupport
         var reader = MetricsReader(vhosts: ["/"], hasEscapes: false)
         let line = #"rabbitmq_detailed_queue_messages_ready{vhost="/",queue="a"b\new"} 3"# + "\n"
         Array(line.utf8).withUnsafeBytes { reader.read($0) }
-        #expect(reader.finish(as: nil) == [Entry(QueueID(vhost: "/", name: #"a"b\new"#), ready: 3)])
+        #expect(reader.metrics.entries == [Entry(QueueID(vhost: "/", name: #"a"b\new"#), ready: 3)])
     }
 
     @Test("a number that is no count is not provided, and an unreadable reply is not used")
@@ -96,7 +100,7 @@ import WarrenTestSupport
             #expect(read("\(start)\"} \(number)\n").entries.map(\.ready) == [count])
         }
         for end in ["", #"\b"} 1"#, "\\", "\"", "\",", String(repeating: "x", count: 5_000) + "\"} 1"] {
-            #expect(read("\(start)\(end)\n", in: 50).problem == "a line about a queue cannot be read")
+            #expect(read("\(start)\(end)\n", in: 50).problem == "a line of queue_messages_ready cannot be read")
         }
         #expect(read("<html></html>\n").problem == "its response is not RabbitMQ metrics")
     }

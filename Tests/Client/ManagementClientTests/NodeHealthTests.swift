@@ -30,8 +30,8 @@ import WarrenManagementModel
             rabbitmq_detailed_raft_current_file_size{module="ra_log_wal",ra_system="quorum_queues"} 9000.0
 
             """
-        var reader = MetricsReader(.raft, vhosts: nil)
+        var reader = MetricsReader([.raft], vhosts: nil)
         metrics.withUTF8 { reader.read(UnsafeRawBufferPointer($0)) }
-        #expect(reader.writeAheadLog == WriteAheadLog(size: 9_000, maxSize: 412_125_361))
+        #expect(reader.metrics.writeAheadLog == WriteAheadLog(size: 9_000, maxSize: 412_125_361))
     }
 }

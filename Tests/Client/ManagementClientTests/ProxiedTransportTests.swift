@@ -95,7 +95,7 @@ import WarrenTestSupport
         let scraper = MetricsScraper(
             .listeners, management: management, tls: .makeClientConfiguration(),
             proxies: .always(try ProxyServer(server.url)))
-        await #expect(throws: MetricsScraper.Failure.self) { try await scraper.census(overview, vhosts: [], only: nil) }
+        await #expect(throws: MetricsScraper.Failure.self) { try await scraper.scrape([.depths], overview, vhosts: []) }
         #expect(Set(server.requests.map(\.line)) == ["CONNECT mq:2"])
     }
 

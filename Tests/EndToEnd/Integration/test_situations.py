@@ -6,12 +6,14 @@ import contextlib
 import gzip
 import json
 import os
+import statistics
 import subprocess
 import sys
 import time
 
 import pytest
 
+from applications import Application
 from brokers import HERE, output, run, tethered
 from situations.score import alarms_about
 
@@ -94,12 +96,12 @@ def save(name, expected, readings, every=0, unused=UNUSED):
     (HERE.parents[1] / f"Insight/DiagnosisTests/Recordings/{name}.jsonl.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
 
 
-def observe(binary, broker, readings, seconds):
+def observe(binary, broker, readings, seconds, *options):
     """The problems that a check finds. It writes what it has read to a file."""
     readings.touch()
     home = str(readings.parent)
     done = run(
-        binary, "check", broker.url(), "--for", seconds, "--format", "json", "--readings", readings, seconds=seconds + 90,
+        binary, "check", broker.url(), "--for", seconds, "--format", "json", "--readings", readings, *options, seconds=seconds + 90,
         env={**os.environ, "XDG_CONFIG_HOME": home, "XDG_STATE_HOME": home})
     assert done.returncode in (0, 1), done
     return json.loads(done.stdout)["problems"]
@@ -147,3 +149,28 @@ def test_a_plain_check_tells_trouble_from_health_on_real_frameworks(binary, new_
         time.sleep(300)
         problems = observe(binary, broker, tmp_path / "readings", seconds=16)
     judge("frameworks", situations, problems, tmp_path / "readings")
+
+
+@pytest.mark.parametrize("release, nodes", [("3.13", 1), ("4.3", 3)], indirect=["release"])
+def test_without_statistics_the_metrics_give_the_diagnosis_and_the_rates(binary, new_rabbitmq, release, nodes, tmp_path):
+    broker = new_rabbitmq(
+        release, "--nodes", str(nodes), "--plugins", "rabbitmq_prometheus", "--config", "management_agent.disable_metrics_collector = true").start()
+    metrics = [f"--metrics=http://127.0.0.1:{port}" for port in broker.ports["prometheus"]]
+    readings = tmp_path / "readings"
+    with applications(broker, tmp_path, {"situations": []}) as situations:
+        counted = Application(broker, "counted", 0, nodes - 1, [nodes // 2], {"x-queue-type": "quorum"})
+        problems = observe(binary, broker, readings, 200, *metrics)
+        counted.is_running = False
+    # The metrics name no connection, so the stuck consumer is reported for its queue, and the leak of channels is not found.
+    for each in situations:
+        if each["name"] == "one_of_four_stuck":
+            each["objects"] = [{"type": "queue", "vhost": each["objects"][0]["vhost"], "name": "payments.capture-requests"}]
+    judge(f"metrics-{release}", [each for each in situations if each["name"] != "channel_leak"], problems, readings, every=9)
+
+    lists = [step["record"]["_0"].get("queues") for step in map(json.loads, readings.read_text().splitlines()) if "record" in step]
+    samples = [queue["message_stats"] for each in filter(None, lists) for queue in each["_0"] if queue["name"] == "counted" and "message_stats" in queue]
+    for counter, times in ("publish", counted.confirms), ("ack", counted.deliveries):
+        true_rate = (len(times) - 1) / (max(times.values()) - min(times.values()))
+        rate = statistics.median(sample[f"{counter}_details"]["rate"] for sample in samples)
+        print(f"{counter}: {rate:.2f}/s, and the client counted {true_rate:.2f}/s")
+        assert rate == pytest.approx(true_rate, rel=0.1)

@@ -38,6 +38,24 @@ import WarrenManagementModel
     }
 
     @Test(
+        "lists that are all costly stay within the budget together, the cheap ones keep their pace, and their age is said"
+    )
+    mutating func budget() {
+        let costly: Set<Query> = [
+            .connections(vhost: nil), .survey(.policies), .survey(.limits), .survey(.shovels), .survey(.logins),
+        ]
+        rig.work = { costly.contains($0) ? 12 : 0.002 }
+        rig.run(until: 1_000)
+        let later = rig.run(until: 7_000)
+        #expect(Double(later.count { costly.contains($0) }) * 12 <= 6_000 * Budget.shares.lasting)
+        #expect(rig.times(of: .allQueues).count { $0 >= 1_000 } >= 6_000 / 5 - 1)
+        #expect(rig.times(of: .nodes).count { $0 >= 1_000 } >= 6_000 / 5 - 1)
+        #expect(
+            verdict.notChecked.contains { $0.subject.hasSuffix("of connections") && $0.reason.contains("is costly") })
+        #expect(verdict.blindSpots.isEmpty)
+    }
+
+    @Test(
         "the questions to single nodes take the places of lists for five seconds, but never that of the nodes or the screen"
     )
     func otherRequests() {

@@ -21,15 +21,25 @@ package struct MetricsAddresses: Hashable, Sendable {
     /// The addresses that the user configured; empty if they are taken from the listeners.
     let named: [EndpointURL]
     let isOff: Bool
+    /// The login for the configured addresses. It is never the broker's own.
+    private var login: Credentials?
+
+    func login(for url: EndpointURL) -> Credentials? { named.contains(url) ? login : nil }
 }
 
 extension MetricsAddresses {
     /// Parses the user's setting: one URL for each node, such as `http://mq-a:15692`, with or without `/metrics`, or
     /// the single word `off`. An empty list means that the addresses are taken from the broker's listeners.
     /// - Throws: ``ConfigurationError/notAMetricsAddress``.
-    package init(_ texts: [String]) throws(ConfigurationError) {
+    package init(_ texts: [String], login: Credentials? = nil) throws(ConfigurationError) {
+        self.login = login
         isOff = texts == ["off"]
         named = isOff ? [] : try texts.map(Self.url)
+    }
+
+    /// The first address to which the login would go unencrypted, beyond this machine or its tunnel.
+    func insecureAddress(_ proxies: ProxyRules) -> String? {
+        named.first { login != nil && !$0.isEncrypted && !proxies.isPrivate($0.hostName) }?.address
     }
 
     /// Parses a metrics address into a base URL, without a trailing `/metrics` or `/metrics/detailed`. Plain http
@@ -45,6 +55,10 @@ extension MetricsAddresses {
         }
         guard let baseURL = parts.string, let url = try? EndpointURL(baseURL) else { throw .notAMetricsAddress }
         return url
+    }
+
+    static func defaultListener(of node: String) -> Listener {
+        Listener(node: node, protocol: "http/prometheus", ipAddress: nil, port: defaultPort)
     }
 
     /// One node whose metrics are requested, with the URLs at which they may be found.

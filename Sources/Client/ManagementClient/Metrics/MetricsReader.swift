@@ -1,58 +1,45 @@
 import WarrenManagementModel
 import WarrenPOSIX
 
-/// Reads the counts of queues from one node's `/metrics/detailed`, piece by piece as the reply arrives
-/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+/// Reads one node's `/metrics/detailed`, piece by piece as the reply arrives
+/// (https://prometheus.io/docs/instrumenting/exposition_formats/). It keeps the series of ``Series/all``.
 ///
-/// The reply has 500 bytes for each queue, so the reader buffers only the current unfinished line. Every metric lists
-/// the queues in the same order, so the reader can usually predict a line's queue and parse the line without
-/// allocating.
+/// The reply has 500 bytes or more for each queue, so the reader buffers only the current unfinished line. Every series
+/// of a family lists its objects in the same order, so the reader can usually predict a line's row and parse the line
+/// without allocating.
 struct MetricsReader {
     private typealias Bytes = UnsafeRawBufferPointer
 
-    /// The metric families to read. The raw value is the query string that requests them.
-    enum Family: String {
-        case counts = "family=queue_coarse_metrics&family=queue_consumer_count&family=queue_delivery_metrics"
-        case raft = "family=ra_metrics"
-    }
+    /// The maximum length of a line, in bytes. This leaves room for four names of 255 bytes that are all escaped.
+    private static let maxLineLength = 4_096
+    private static let indexByName = Dictionary(uniqueKeysWithValues: Series.all.enumerated().map { ($1.name, $0) })
 
-    /// The maximum length of a line, in bytes. This is about twice what a vhost name and a queue name take if both have
-    /// 255 bytes and every byte is escaped.
-    private static let maxLineLength = 2_048
-
-    /// The name of the node that sent the reply, from `rabbitmq_identity_info`. LavinMQ does not report it.
-    private(set) var node: String?
-    /// Why the counts cannot be used; nil if they can.
-    private(set) var problem: String?
-
-    let family: Family
-    /// The Raft term of each quorum queue that has a member on the node.
-    private(set) var terms: [QueueID: Int] = [:]
-
-    /// The size of the write-ahead log that the node's quorum queues share; nil if the reply does not report it.
-    var writeAheadLog: WriteAheadLog? { logSize.map { WriteAheadLog(size: $0, maxSize: maxLogSize) } }
-    private var logSize: Int?
-    private var maxLogSize: Int?
-
-    /// The vhosts whose queues are kept; nil for all. The Prometheus endpoint has no login, so it also reports vhosts
-    /// that the user may not see.
+    let families: [Series.Family]
+    /// What has been read so far.
+    private(set) var metrics = NodeMetrics()
+    /// The vhosts whose objects are kept; nil for all. The Prometheus endpoint also reports vhosts that the user may
+    /// not see.
     private let vhosts: Set<ExactName>?
     private let hasEscapes: Bool
-    private var entries: [QueueCounts.Entry] = []
-    private var entryIndices: [QueueID: Int] = [:]
-    /// The indices in `entries` of the queues for which this node is not the leader.
-    private var followerIndices: [Int] = []
-    /// The index in `entries` of the queue that the next line is probably about.
-    private var expectedIndex = 0
+    private var rowBySubject: [NodeMetrics.Subject: Int] = [:]
+    /// The row that the next line is probably about.
+    private var expectedRow = 0
+    private var lastSeries: (name: String, index: Int?) = ("", nil)
     private var lastVhost = (name: "", isAllowed: false)
     private var unfinishedLine: [UInt8] = []
-    private var hasQueues = false
+    private var hasKnownSeries = false
+    private var lineProblem: String?
 
     /// Pass false as `hasEscapes` for RabbitMQ 3.10, which, like LavinMQ 2.9, does not escape names in labels.
-    init(_ family: Family = .counts, vhosts: Set<ExactName>?, hasEscapes: Bool = true) {
-        self.family = family
+    init(_ families: [Series.Family] = Series.Family.counts, vhosts: Set<ExactName>?, hasEscapes: Bool = true) {
+        self.families = families
         self.vhosts = vhosts
         self.hasEscapes = hasEscapes
+    }
+
+    /// Why a complete reply cannot be used; nil if it can.
+    var problem: String? {
+        lineProblem ?? (metrics.node == nil && !hasKnownSeries ? "its response is not RabbitMQ metrics" : nil)
     }
 
     /// Parses the complete lines in the next piece of the reply, and keeps an unfinished last line for the next call.
@@ -72,21 +59,6 @@ struct MetricsReader {
         appendToUnfinishedLine(rest)
     }
 
-    /// Ends the reply and returns its queues. `name` is recorded as the node of each queue that this node leads.
-    mutating func finish(as name: String?) -> [QueueCounts.Entry] {
-        if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
-        for index in entries.indices { entries[index].node = name }
-        // For a queue that is led elsewhere, drop all figures except the delivery counters, because a former leader of
-        // a quorum queue goes on reporting its last message counts for a while.
-        for index in followerIndices {
-            let old = entries[index]
-            entries[index] = QueueCounts.Entry(old.id, type: old.type)
-            entries[index].delivered = old.delivered
-            entries[index].settled = old.settled
-        }
-        return entries
-    }
-
     private mutating func appendToUnfinishedLine(_ bytes: Bytes) {
         // Keep one byte more than the limit, so that a line that is too long is still recognised as such.
         unfinishedLine += bytes.prefix(Self.maxLineLength + 1 - unfinishedLine.count)
@@ -94,129 +66,81 @@ struct MetricsReader {
 
     // MARK: Lines
 
-    private enum Metric {
-        case ready, unacknowledged, total, consumers, info, delivered, acknowledged, autoAcknowledged
-    }
-
-    /// Records one line of the reply. Lines of metrics that the console does not use are ignored.
+    /// Records one line of the reply. Lines of series that the console does not use are ignored.
     private mutating func read(line: Bytes) {
-        if let rest = line.after("rabbitmq_detailed_queue_") {
-            guard let (metric, labels) = Self.parseMetricName(rest) else { return }
-            // An overlong line may have been truncated, so it is reported as unreadable.
-            guard line.count <= Self.maxLineLength else { return record(metric, nil) }
-            // Names without escapes may contain quotation marks, so such labels are parsed by their known order.
-            record(metric, hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
-        } else if let rest = line.after("lavinmq_detailed_queue_") {
-            // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
-            guard let (metric, labels) = Self.parseMetricName(rest), metric != .total else { return }
-            record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
-        } else if let text = line.after("rabbitmq_detailed_raft_term{")
-            ?? line.after("rabbitmq_detailed_raft_term_total{"),
-            let labels = Labels(text)
-        {
-            // RabbitMQ 3.13.7 calls the metric `raft_term_total`.
-            recordTerm(labels)
-        } else if let labels = line.after("rabbitmq_detailed_raft_current_file_size{") {
-            logSize = Labels(labels)?.countOfQuorumQueues ?? logSize
-        } else if let labels = line.after("rabbitmq_detailed_raft_max_file_size{") {
-            maxLogSize = Labels(labels)?.countOfQuorumQueues ?? maxLogSize
-        } else if let labels = line.after("rabbitmq_identity_info{") {
-            node = Labels(labels)?.node?.text
-        }
-    }
-
-    /// Stores the line's value (`labels.count`) as the Raft term of its queue.
-    private mutating func recordTerm(_ labels: Labels) {
-        // Skip the metadata store's line, which names no queue.
-        guard let vhost = labels.vhost?.text, let queue = labels.queue?.text else { return }
-        let hasRoom = terms.count < QueueCounts.maxSize
-        guard isAllowed(vhost: vhost), hasRoom else { return }
-        terms[QueueID(vhost: vhost, name: queue)] = labels.count
-    }
-
-    private func isAllowed(vhost: String) -> Bool {
-        guard let vhosts else { return true }
-        return vhosts.contains(vhost.exact)
-    }
-
-    /// Identifies a queue metric from a line without its `…_detailed_queue_` prefix. Returns the metric and the text
-    /// after its opening brace; nil for a metric that is not used.
-    private static func parseMetricName(_ text: Bytes) -> (Metric, labels: Bytes)? {
-        if let labels = text.after("messages_ready{") { return (.ready, labels) }
-        if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
-        if let labels = text.after("messages{") { return (.total, labels) }
-        if let labels = text.after("consumers{") { return (.consumers, labels) }
-        if let labels = text.after("messages_delivered_ack_total{") ?? text.after("get_ack_total{") {
-            return (.delivered, labels)
-        }
-        if let labels = text.after("messages_delivered_total{") ?? text.after("get_total{") {
-            return (.autoAcknowledged, labels)
-        }
-        if let labels = text.after("messages_acked_total{") { return (.acknowledged, labels) }
-        return text.after("info{").map { (.info, $0) }
-    }
-
-    /// Stores a line's value in the entry of its queue. Nil `labels` stand for an unreadable line, which sets
-    /// `problem`.
-    private mutating func record(_ metric: Metric, _ labels: Labels?) {
-        guard let labels, let vhost = labels.vhost, let queue = labels.queue else {
-            problem = "a line about a queue cannot be read"
+        if let labels = line.after("rabbitmq_identity_info{") {
+            metrics.node = Labels(labels)?.node?.text
             return
         }
-        hasQueues = true
-        guard let entryIndex = findOrAddEntry(vhost, queue) else { return }
-        switch metric {
-        case .ready: entries[entryIndex].ready = labels.count
-        case .unacknowledged: entries[entryIndex].unacknowledged = labels.count
-        case .total: entries[entryIndex].total = labels.count
-        case .consumers: entries[entryIndex].consumers = labels.count
-        case .delivered, .acknowledged, .autoAcknowledged:
-            let count = labels.count ?? 0
-            // A delivery with automatic acknowledgement counts as both delivered and settled.
-            let deliveredCount = metric == .acknowledged ? 0 : count
-            let settledCount = metric == .delivered ? 0 : count
-            entries[entryIndex].delivered = (entries[entryIndex].delivered ?? 0) &+ deliveredCount
-            entries[entryIndex].settled = (entries[entryIndex].settled ?? 0) &+ settledCount
-        case .info:
-            entries[entryIndex].type = labels.type.map(Self.type)
-            if let membership = labels.membership, !membership.equals("leader") { followerIndices.append(entryIndex) }
+        let lavinMQText = line.after("lavinmq_detailed_")
+        guard let text = lavinMQText ?? line.after("rabbitmq_detailed_"),
+            let nameEnd = text.firstPosition(of: "{") ?? text.firstPosition(of: " "),
+            let series = indexOfSeries(named: Value(bytes: text.before(nameEnd)))
+        else { return }
+        // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
+        if lavinMQText != nil, lastSeries.name == "queue_messages" { return }
+        // An overlong line may have been truncated.
+        guard line.count <= Self.maxLineLength, let labels = parse(text.from(nameEnd), isLavinMQ: lavinMQText != nil)
+        else {
+            lineProblem = "a line of \(lastSeries.name) cannot be read"
+            return
+        }
+        record(series, labels)
+    }
+
+    private mutating func indexOfSeries(named name: Value) -> Int? {
+        if !name.equals(lastSeries.name) { lastSeries = (name.text, Self.indexByName[name.text]) }
+        return lastSeries.index
+    }
+
+    /// Parses a line from the end of its name.
+    private func parse(_ text: Bytes, isLavinMQ: Bool) -> Labels? {
+        guard let labels = text.after("{") else { return Labels(onlyValue: text) }
+        if isLavinMQ { return Labels(queueFirst: labels) }
+        // Names without escapes may contain quotation marks, so a queue's labels are parsed by their known order.
+        return hasEscapes ? Labels(labels) : Labels(vhostFirst: labels) ?? Labels(labels)
+    }
+
+    private mutating func record(_ series: Int, _ labels: Labels) {
+        hasKnownSeries = true
+        guard isAllowed(labels.vhost), let row = row(for: labels) else { return }
+        switch Series.all[series].figure {
+        case .queueRole:
+            metrics.queueTypes[row] = labels.type.map(Self.type)
+            if labels.membership?.equals("leader") == false { metrics.followerRows.insert(row) }
+        // The metadata store has a log of its own.
+        case .logSize, .maxLogSize:
+            if labels.raftSystem?.equals("quorum_queues") == true { metrics[series, row] = labels.count }
+        case .node: metrics[series, row] = labels.size
+        default: metrics[series, row] = labels.count
         }
     }
 
-    /// Returns the index of a queue in `entries`, and adds the queue if it is new. Returns nil if its vhost is not
-    /// allowed or there is no room. Every metric lists the queues in the same order, so this first tries the entry
-    /// after the previous line's (`expectedIndex`), which usually saves a dictionary lookup.
-    private mutating func findOrAddEntry(_ vhost: Value, _ queue: Value) -> Int? {
-        if !vhost.equals(lastVhost.name) {
-            let name = vhost.text
-            lastVhost = (name, isAllowed(vhost: name))
-        }
-        guard lastVhost.isAllowed else { return nil }
-        let isExpectedQueue =
-            expectedIndex < entries.count && queue.equals(entries[expectedIndex].id.name)
-            && entries[expectedIndex].id.vhost.exact == lastVhost.name.exact
-        if !isExpectedQueue {
-            guard let index = indexOfEntry(addingIfNew: QueueID(vhost: lastVhost.name, name: queue.text)) else {
-                return nil
-            }
-            expectedIndex = index
-        }
-        let index = expectedIndex
-        expectedIndex += 1
-        return index
+    private mutating func isAllowed(_ vhost: Value?) -> Bool {
+        guard let vhost, let vhosts else { return true }
+        if !vhost.equals(lastVhost.name) { lastVhost = (vhost.text, vhosts.contains(vhost.text.exact)) }
+        return lastVhost.isAllowed
     }
 
-    /// Looks a queue up by its ID. Returns nil if it is new and there is no room for more queues.
-    private mutating func indexOfEntry(addingIfNew id: QueueID) -> Int? {
-        if let knownIndex = entryIndices[id] { return knownIndex }
-        guard entries.count < QueueCounts.maxSize else {
-            problem = "it reports more than \(QueueCounts.maxSize) queues"
+    /// Returns the row for a line's labels, and adds it if it is new. Returns nil if there is no room. The row after
+    /// that of the previous line is tried first, which usually saves a dictionary lookup.
+    private mutating func row(for labels: Labels) -> Int? {
+        let isExpected = expectedRow < metrics.rows.count && labels.name(metrics.rows[expectedRow])
+        guard let row = isExpected ? expectedRow : row(addingIfNew: labels.subject) else { return nil }
+        expectedRow = row + 1
+        return row
+    }
+
+    private mutating func row(addingIfNew subject: NodeMetrics.Subject) -> Int? {
+        if let knownRow = rowBySubject[subject] { return knownRow }
+        guard metrics.rows.count < QueueCounts.maxSize else {
+            lineProblem = "it reports more than \(QueueCounts.maxSize) objects"
             return nil
         }
-        let index = entries.count
-        entryIndices[id] = index
-        entries.append(QueueCounts.Entry(id))
-        return index
+        rowBySubject[subject] = metrics.rows.count
+        metrics.rows.append(subject)
+        metrics.queueTypes.append(nil)
+        return metrics.rows.count - 1
     }
 
     /// Converts the Erlang module name that the metrics give as a queue's type, such as `rabbit_quorum_queue`.
@@ -260,13 +184,31 @@ private struct Value {
 
 /// One parsed line of Prometheus metrics: its value, and those of its labels that ``MetricsReader`` uses.
 private struct Labels {
-    var vhost, queue, type, membership, node, raftSystem: Value?
-    /// The line's value; nil if it is not a plausible count.
-    var count: Int?
+    var vhost, queue, exchange, channel, type, membership, node, raftSystem: Value?
+    /// The line's value; nil unless it is a whole number that is not negative.
+    var size: Int?
 
-    /// The line's value if its `ra_system` label is `quorum_queues`. Nil for other Raft systems, such as the metadata
-    /// store's.
-    var countOfQuorumQueues: Int? { raftSystem?.equals("quorum_queues") == true ? count : nil }
+    /// The line's value; nil if it is not a plausible count.
+    var count: Int? { QueueCounts.validCount(size) }
+
+    var subject: NodeMetrics.Subject {
+        NodeMetrics.Subject(
+            vhost: vhost?.text.exact, queue: queue?.text.exact, exchange: exchange?.text.exact,
+            channel: channel?.text.exact)
+    }
+
+    /// Whether these are the labels of a row. It creates no string.
+    func name(_ row: NodeMetrics.Subject) -> Bool {
+        func matches(_ value: Value?, _ name: ExactName?) -> Bool {
+            guard let value, let name else { return value == nil && name == nil }
+            return value.equals(name.wrappedValue)
+        }
+        return matches(queue, row.queue) && matches(channel, row.channel) && matches(exchange, row.exchange)
+            && matches(vhost, row.vhost)
+    }
+
+    /// Parses the part of a line without labels after its name.
+    init(onlyValue text: UnsafeRawBufferPointer) { size = Self.parseNumber(text) }
 
     /// Parses the part of a line after its opening brace, `name="value",…} number`; nil if it has another form.
     init?(_ text: UnsafeRawBufferPointer) {
@@ -275,10 +217,14 @@ private struct Labels {
             guard let equalsSign = rest.firstPosition(of: "="), let afterQuote = rest.from(equalsSign).after("=\""),
                 let value = Self.parseValue(afterQuote)
             else { return nil }
-            if rest.after("vhost=") != nil {
+            if rest.after("vhost=") != nil || rest.after("queue_vhost=") != nil {
                 vhost = value
             } else if rest.after("queue=") != nil {
                 queue = value
+            } else if rest.after("exchange=") != nil {
+                exchange = value
+            } else if rest.after("channel=") != nil {
+                channel = value
             } else if rest.after("queue_type=") != nil {
                 type = value
             } else if rest.after("membership=") != nil {
@@ -292,7 +238,7 @@ private struct Labels {
             rest = afterQuote.from(value.bytes.count + 1)
             rest = rest.after(",") ?? rest
         }
-        count = Self.parseCount(rest.from(1))
+        size = Self.parseNumber(rest.from(1))
     }
 
     /// Parses `vhost="…",queue="…"} number` from RabbitMQ 3.10. Names are not escaped and may contain quotation marks,
@@ -305,7 +251,7 @@ private struct Labels {
         vhost = Value(bytes: bothNames.before(separatorStart))
         queue = Value(bytes: bothNames.from(separatorStart + separator.utf8CodeUnitCount))
         let afterClosingBrace = closingQuote + 2
-        count = Self.parseCount(rest.from(afterClosingBrace))
+        size = Self.parseNumber(rest.from(afterClosingBrace))
     }
 
     /// Parses `queue="…", vhost="…"} number` from LavinMQ 2.9. Names are not escaped and may contain quotation marks,
@@ -318,7 +264,7 @@ private struct Labels {
         queue = Value(bytes: bothNames.before(separatorStart))
         vhost = Value(bytes: bothNames.from(separatorStart + separator.utf8CodeUnitCount))
         let afterClosingBrace = closingQuote + 2
-        count = Self.parseCount(rest.from(afterClosingBrace))
+        size = Self.parseNumber(rest.from(afterClosingBrace))
     }
 
     /// Reads a label's value up to its closing quotation mark. Returns nil for an unknown escape sequence, which shows
@@ -339,11 +285,12 @@ private struct Labels {
     }
 
     /// Parses the number after the space that follows the labels, and ignores a timestamp after it. Returns nil unless
-    /// it is a whole number in the range of a count.
-    private static func parseCount(_ text: UnsafeRawBufferPointer) -> Int? {
+    /// it is a whole number that is not negative.
+    private static func parseNumber(_ text: UnsafeRawBufferPointer) -> Int? {
         guard let rest = text.after(" ") else { return nil }
         let word = String(decoding: rest.before(rest.firstPosition(of: " ") ?? rest.count), as: UTF8.self)
-        return QueueCounts.validCount(Int(word) ?? Double(word).flatMap { Int(exactly: $0) })
+        guard let number = Int(word) ?? Double(word).flatMap({ Int(exactly: $0) }), number >= 0 else { return nil }
+        return number
     }
 }
 

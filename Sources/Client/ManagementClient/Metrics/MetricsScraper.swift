@@ -5,20 +5,20 @@ import Synchronization
 import WarrenManagementModel
 import WarrenProxy
 
-/// Asks the Prometheus endpoints of all nodes for the counts of their queues. It has no credentials to send.
+/// Asks the Prometheus endpoints of all nodes for their metrics. It never has the broker's credentials.
 final class MetricsScraper: Sendable {
-    /// What one node has answered.
-    struct NodeMetrics: Sendable {
-        var node: String?
-        var entries: [QueueCounts.Entry]
-        var replyTime: Duration
-        var terms: [QueueID: Int] = [:]
-        var writeAheadLog: WriteAheadLog?
+    /// What the nodes of a cluster have answered.
+    struct Scrape: Sendable {
+        /// One for each node that has answered.
+        let nodes: [NodeMetrics]
+        let missing: [QueueCounts.Missing]
     }
 
     /// Why a node's counts are missing, as text for the user.
     struct Failure: Error {
         var reason: String
+        /// What the other nodes have answered.
+        var answers: [NodeMetrics] = []
     }
 
     /// How long a node is skipped after a request to it took long to fail, so that it does not delay every refresh.
@@ -68,11 +68,12 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// Reads the message counts of the queues in `vhosts` from all nodes of the overview's cluster. If `vhost` is
-    /// given, the nodes are asked for only that vhost, which saves them work.
+    /// Reads some families from all nodes of the overview's cluster, and keeps the objects in `vhosts`, or all if that
+    /// is nil. If `vhost` is given, the nodes are asked for only that vhost, which saves them work.
     ///
     /// - Throws: If no node answers.
-    func census(_ overview: Overview, vhosts: Set<ExactName>, only vhost: String?) async throws(Failure) -> QueueCounts
+    func scrape(_ families: [Series.Family], _ overview: Overview, vhosts: Set<ExactName>?, only vhost: String? = nil)
+        async throws(Failure) -> Scrape
     {
         let targets = addresses.targets(overview, from: management)
         close(except: targets)
@@ -83,11 +84,14 @@ final class MetricsScraper: Sendable {
                     : "enable the plugin rabbitmq_prometheus")
         }
         let nodes = overview.listeningNodes
-        let results = await scrape(targets, .counts, overview, vhosts: vhosts, only: vhost)
+        let results = await scrape(targets, families, overview, vhosts: vhosts, only: vhost)
         var readings: [NodeMetrics] = []
         var missing: [QueueCounts.Missing] = []
         for (target, result) in zip(targets, results) {
             switch result {
+            // Two addresses of a load balancer may lead to the same node.
+            case .success(let reading) where readings.contains(where: { $0.node != nil && $0.node == reading.node }):
+                break
             case .success(let reading): readings.append(reading)
             case .failure(let failure):
                 missing.append(.init(node: target.node ?? target.urls[0].address, reason: failure.reason))
@@ -95,20 +99,20 @@ final class MetricsScraper: Sendable {
         }
         guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
         // `nodes` is empty if the user may not see the listeners. The failed addresses are then reported instead.
-        return QueueCounts(readings, missing: nodes.isEmpty ? missing : missingNodes(of: nodes, readings, missing))
+        return Scrape(nodes: readings, missing: nodes.isEmpty ? missing : missingNodes(of: nodes, readings, missing))
     }
 
     /// Reads the metrics of the given nodes, and leaves out those that fail. The node behind an address that the user
     /// configured is unknown until it has answered once, so such an address is queried too.
     func readings(
-        _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
+        _ families: [Series.Family], on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
     ) async -> [NodeMetrics] {
         let knownNodes = nodesByTarget.withLock { $0 }
         let targets = addresses.targets(overview, from: management).filter { target in
             guard let node = target.node ?? knownNodes[target] else { return true }
             return nodes.contains(node)
         }
-        let results = await scrape(targets, family, overview, vhosts: vhosts, only: nil)
+        let results = await scrape(targets, families, overview, vhosts: vhosts, only: nil)
         return results.compactMap { try? $0.get() }.filter { reading in
             guard let node = reading.node else { return false }
             return nodes.contains(node)
@@ -123,7 +127,7 @@ final class MetricsScraper: Sendable {
                 group.addTask {
                     defer { transport.shutdown() }
                     // A failure is ignored: without metrics, the caller relies on the list of nodes, which is slower.
-                    let metrics = try? await Self.read(transport, with: MetricsReader(.raft, vhosts: nil), only: nil)
+                    let metrics = try? await Self.read(transport, with: MetricsReader([.raft], vhosts: nil), only: nil)
                     // A node reports a Raft term for each quorum queue that has a member on it.
                     return metrics?.terms.keys.sorted() ?? []
                 }
@@ -134,11 +138,11 @@ final class MetricsScraper: Sendable {
 
     /// Queries all targets concurrently. The results are in the order of the targets.
     private func scrape(
-        _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
-        vhosts: Set<ExactName>, only vhost: String?
+        _ targets: [MetricsAddresses.Target], _ families: [Series.Family], _ overview: Overview,
+        vhosts: Set<ExactName>?, only vhost: String?
     ) async -> [Result<NodeMetrics, Failure>] {
         let hasEscapes = !EndpointCapabilities(remote: overview).has(.unescapedMetricLabels)
-        let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: hasEscapes)
+        let reader = MetricsReader(families, vhosts: vhosts, hasEscapes: hasEscapes)
         let nodes = overview.listeningNodes
         return await withTaskGroup(of: (index: Int, result: Result<NodeMetrics, Failure>).self) { group in
             for (index, target) in targets.enumerated() {
@@ -213,7 +217,9 @@ final class MetricsScraper: Sendable {
         do {
             let proxy = try proxies.proxy(for: url.hostName, isEncrypted: management.isEncrypted)
             return .success(
-                HTTPTransport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy, obstacle: obstacle))
+                HTTPTransport(
+                    url, credentials: addresses.login(for: url), limits: Self.limits, tls: tls, proxy: proxy,
+                    obstacle: obstacle))
         } catch {
             return .failure(Failure(reason: "\(error)"))
         }
@@ -227,10 +233,10 @@ final class MetricsScraper: Sendable {
         _ transport: HTTPTransport, with reader: MetricsReader, only vhost: String?, node: String? = nil
     ) async throws(Failure) -> NodeMetrics {
         let sink = Sink(reader)
+        var parameters = reader.families.map { "family=" + $0.rawValue }
+        if let vhost { parameters.append("vhost=" + vhost.percentEncoded) }
         var request = HTTPTransport.Request(
-            method: .GET,
-            path: "/metrics/detailed?" + reader.family.rawValue + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
-            resource: "the metrics")
+            method: .GET, path: "/metrics/detailed?" + parameters.joined(separator: "&"), resource: "the metrics")
         request.sink = { piece in
             sink.reader.withLock { reader in
                 piece.withUnsafeReadableBytes { bytes in reader.read(bytes) }
@@ -243,16 +249,13 @@ final class MetricsScraper: Sendable {
             throw Failure(reason: "\(transport.address): \(error.cause)")
         }
         let replyTime = ContinuousClock.now - began
-        let (reading, problem) = sink.reader.withLock { reader in
-            let name = reader.node ?? node
-            let entries = reader.finish(as: name)
-            let metrics = NodeMetrics(
-                node: name, entries: entries, replyTime: replyTime, terms: reader.terms,
-                writeAheadLog: reader.writeAheadLog)
-            return (metrics, reader.problem)
+        if let problem = sink.reader.withLock({ $0.problem }) {
+            throw Failure(reason: "\(transport.address): \(problem)")
         }
-        if let problem { throw Failure(reason: "\(transport.address): \(problem)") }
-        return reading
+        var metrics = sink.reader.withLock { $0.metrics }
+        metrics.node = metrics.node ?? node
+        metrics.replyTime = replyTime
+        return metrics
     }
 
     private final class Sink: Sendable {
@@ -264,7 +267,7 @@ final class MetricsScraper: Sendable {
 
 extension QueueCounts {
     /// Combines the readings of all nodes into one entry for each queue. `missing` lists the nodes that gave none.
-    init(_ readings: [MetricsScraper.NodeMetrics], missing: [Missing] = []) {
+    init(_ readings: [NodeMetrics], missing: [Missing] = []) {
         var entries = readings.first?.entries ?? []
         if readings.count > 1 {
             var indexByID = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
@@ -293,8 +296,7 @@ extension QueueCounts.Entry {
         var discardedEntry = other
         if other.authority > authority { swap(&self, &discardedEntry) }
         guard let otherDelivered = discardedEntry.delivered else { return }
-        delivered = (delivered ?? 0) &+ otherDelivered
-        settled = (settled ?? 0) &+ (discardedEntry.settled ?? 0)
+        add(delivered: otherDelivered, settled: discardedEntry.settled ?? 0)
     }
 
     /// The rank of this entry among those of other nodes for the same queue. The highest rank wins. A leader ranks
@@ -315,7 +317,7 @@ extension EndpointError {
         switch self {
         case .unreachable(_, let reason, _): reason.description
         case .timedOut: "no answer in time"
-        case .unauthorized, .forbidden: "it requires a login"
+        case .unauthorized, .forbidden: "it requires another login; set metrics, metrics_user and metrics_password_file"
         case .notFound: "it has no /metrics/detailed"
         case .server(let status, _): "status \(status)"
         case .malformed(let what): what

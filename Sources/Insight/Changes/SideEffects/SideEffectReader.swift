@@ -20,7 +20,10 @@ struct SideEffectReader {
     /// conversions, and the findings that the audit would add.
     /// - Throws: If the broker does not answer, or if a move or a conversion is not possible.
     mutating func effects(of changes: [Change]) async throws(EndpointError) -> SideEffects {
-        if let vhost = changes.lazy.compactMap(\.auditedVhost).first { await readAhead(in: vhost) }
+        if let vhost = changes.lazy.compactMap(\.auditedVhost).first {
+            let onlyDeclaresQueues = changes.allSatisfy { if case .declareQueue = $0 { true } else { false } }
+            await readAhead(in: vhost, withBindings: !onlyDeclaresQueues)
+        }
         let finder = try await answer { topology throws(TopologyExcerpt.Part) in
             try SideEffectFinder(changes, in: topology)
         }
@@ -42,12 +45,13 @@ struct SideEffectReader {
     }
 
     /// Prefetches the lists that the audit will need, in two rounds of concurrent requests instead of one by one.
-    private mutating func readAhead(in vhost: String) async {
+    private mutating func readAhead(in vhost: String, withBindings: Bool) async {
         let hasAlreadyRead = (try? topology.queueCount(in: vhost)) != nil
         guard !hasAlreadyRead else { return }
         await topology.readAhead([.queueCount(vhost), .policies(vhost), .forwarders], at: endpoint)
         guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
-        await topology.readAhead([.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))], at: endpoint)
+        let bindings: [TopologyExcerpt.Part] = withBindings ? [.bindings(.all(vhost: vhost))] : []
+        await topology.readAhead([.queues(vhost), .exchanges(vhost)] + bindings, at: endpoint)
     }
 
     /// Returns the result of `question`. Whenever it throws a missing part of the topology, this reads that part from
@@ -133,7 +137,7 @@ struct SideEffectReader {
             try topology.queueCount(in: vhost) > Self.maxAuditedQueues
         }
         let before = try await answer { topology throws(TopologyExcerpt.Part) in
-            try topology.definitions(of: vhost, withObjects: !isTooLarge)
+            try topology.definitions(of: vhost, before: edits, withObjects: !isTooLarge)
         }
         let edited = edits.applied(to: before, in: vhost, on: broker)
         findLimitedDeadLetters(in: edited, of: vhost, after: edits, on: broker, into: &effects)

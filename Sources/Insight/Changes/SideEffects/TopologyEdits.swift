@@ -34,6 +34,12 @@ struct TopologyEdits {
         return (objects.joined().map(\.vhost) + parameters.compactMap(\.vhost)).distinctNames.sorted()
     }
 
+    /// Whether the edits declare queues, and change nothing else.
+    var onlyAddsQueues: Bool {
+        let addsNothingElse = newExchanges.isEmpty && newBindings.isEmpty && policies.isEmpty && parameters.isEmpty
+        return addsNothingElse && deletedQueues.isEmpty && deletedExchanges.isEmpty && removedBindings.isEmpty
+    }
+
     var vhostsWithNewPolicies: [String] { policies.keys.map(\.id.vhost).distinctNames.sorted() }
 
     /// Whether the edits overwrite or clear this policy.

@@ -105,19 +105,58 @@ struct TopologyExcerpt: Sendable {
         if exchangesByVhost[vhost] == nil { throw .exchanges(vhost) }
     }
 
-    /// The definitions of a vhost. Unless `withObjects` is true, they contain only the policies.
-    func definitions(of vhost: String, withObjects: Bool) throws(Part) -> VhostDefinitions {
+    /// The definitions of a vhost, as far as the audit needs them to judge some edits. Unless `withObjects` is true, they
+    /// contain only the policies.
+    func definitions(of vhost: String, before edits: TopologyEdits, withObjects: Bool) throws(Part) -> VhostDefinitions
+    {
         let policies = try policies(in: vhost)
         guard withObjects else {
             return VhostDefinitions(
                 queues: [], exchanges: [], bindings: [], policies: policies, forwarders: Forwarders())
         }
-        let bindings = try bindings(.all(vhost: vhost))
-        let forwarders = try forwarders().withDerivedLinks
-        let exchanges = try exchanges(in: vhost)
-        return VhostDefinitions(
-            queues: try queues(in: vhost), exchanges: exchanges, bindings: bindings, policies: policies,
-            forwarders: forwarders)
+        var definitions = VhostDefinitions(
+            queues: try queues(in: vhost), exchanges: try exchanges(in: vhost), bindings: [], policies: policies,
+            forwarders: try forwarders().withDerivedLinks)
+        if edits.onlyAddsQueues {
+            let queues = edits.applied(to: definitions, in: vhost, on: try broker()).queues
+            definitions.bindings = try bindings(aroundNew: Set(edits.newQueues.keys), among: queues)
+        } else {
+            definitions.bindings = try bindings(.all(vhost: vhost))
+        }
+        return definitions
+    }
+
+    /// The bindings that decide where the dead letters of new queues go, and whose dead letters can reach them. Nothing
+    /// is bound to a new queue, so only the default exchange leads there.
+    private func bindings(aroundNew newIDs: Set<QueueID>, among queues: [QueueInfo]) throws(Part) -> [BindingInfo] {
+        let broker = try broker().traits
+        let rulesByQueue = Dictionary(queues.map { ($0.id, QueueRules($0, on: broker)) }) { $1 }
+        let possibleSources = rulesByQueue.filter { $1.deadLetterExchange == "" && $1.deadLetterKey == nil }.keys
+        var pending = newIDs.union(possibleSources).sorted().map(BindingScope.toQueue)
+        var visited: Set<BindingScope> = []
+        var found: Set<BindingInfo> = []
+        while let scope = pending.popLast() {
+            guard visited.insert(scope).inserted else { continue }
+            let id = scope.end
+            if case .toQueue = scope {
+                guard let rules = rulesByQueue[id], let exchange = rules.deadLetterExchange else { continue }
+                // Without a key of their own, dead letters keep the one with which they came in.
+                if rules.deadLetterKey == nil, !newIDs.contains(id) { found.formUnion(try bindings(scope)) }
+                let name = exchange.isEmpty ? rules.deadLetterKey : exchange
+                guard let target = name.map({ ObjectID(vhost: id.vhost, name: $0) }) else { continue }
+                pending.append(exchange.isEmpty ? .toQueue(target) : .fromExchange(target))
+            } else if let exchange = try exchange(id) {
+                let outgoing = try bindings(scope)
+                found.formUnion(outgoing)
+                pending += outgoing.map {
+                    $0.destinationType == .queue ? .toQueue($0.destinationID) : .fromExchange($0.destinationID)
+                }
+                if let name = try alternate(of: exchange), !name.isEmpty {
+                    pending.append(.fromExchange(ObjectID(vhost: id.vhost, name: name)))
+                }
+            }
+        }
+        return found.sorted { ($0.source, $0.destination, $0.routingKey) < ($1.source, $1.destination, $1.routingKey) }
     }
 
     /// The alternate exchange that an argument or a policy names.

@@ -91,6 +91,11 @@ struct StuckConsumer: ProblemRule {
 
     var remedies: [Remedy] {
         let investigate = Remedy("Find out what the application is waiting for. If it is only slow, mute this problem.")
+        if holders.contains(where: { $0.consumer?.info.channelDetails?.isUntraceable == true }) {
+            let findClient = Remedy(
+                "The metrics do not show the client of a channel. 'rabbitmqctl list_channels pid name user' does.")
+            return [findClient, investigate]
+        }
         guard let client = clients.first, !mayBeLongJob else { return [investigate] }
         let count = Set(clients.map(\.connection)).count
         let connections = count > 1 ? "their \(count) connections" : "the connection of \(client.name)"

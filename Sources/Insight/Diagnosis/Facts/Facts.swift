@@ -235,7 +235,7 @@ final class Facts {
 
     /// The client that owns a channel; nil for a consumer that runs inside the broker.
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
-        guard let details, let name = details.connectionName ?? details.name else { return nil }
+        guard let details, !details.isUntraceable, let name = details.connectionName ?? details.name else { return nil }
         var client =
             observed.connections[name].map { Client($0.info) }
             ?? Client(connection: name, name: details.clientTitle ?? name, vhost: vhost ?? "", user: details.user)
@@ -246,6 +246,9 @@ final class Facts {
 
     func client(of channel: ChannelInfo) -> Client? {
         var client = client(of: channel.connectionDetails, in: channel.vhost)
+        if client == nil, observed.overview?.counterSource != nil {
+            client = Client(connection: "", name: "channel \(channel.name)", vhost: channel.vhost ?? "", user: nil)
+        }
         client?.channel = channel.name
         return client
     }

@@ -57,7 +57,7 @@ extension QueueFacts {
         // only if this is its only consumer.
         let queueStallBegan = history.end - queueStall
         let isChannelCurrent = queueStall == 0 || (consumer.channel?.end ?? 0) >= queueStallBegan
-        let channelUnacked = isChannelCurrent ? consumer.channel?.last?.unacked : nil
+        let channelUnacked = isChannelCurrent || consumer.channel == nil ? consumer.mostHeld : nil
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
         let channelStall =

@@ -24,6 +24,9 @@ final class QueueFacts {
         let client: Client?
         let channel: Timeline<StatsSample>?
 
+        /// The unacknowledged messages of its channel, which may include those of other queues; nil if not known.
+        var mostHeld: Int? { info.hasHadNoDelivery ? 0 : channel?.last?.unacked }
+
         /// The consumer's prefetch count; nil if it is unlimited.
         var prefetch: Int? { info.prefetchCount.flatMap { $0 > 0 ? $0 : nil } }
     }
@@ -105,7 +108,7 @@ final class QueueFacts {
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
         guard let listedConsumers = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
-        guard facts.observed.seesAllClients else { return .infinity }
+        guard facts.observed.seesAllClients, facts.observed.overview?.counterSource == nil else { return .infinity }
         // A local shovel has no connection, so its age is unknown.
         if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
         // Add the AMQP 1.0 links separately, because the list of consumers does not name their connections.
@@ -173,7 +176,8 @@ final class QueueFacts {
         // routing cannot be read, that is listed as not checked, and the queue gets the benefit of the doubt.
         let isRoutingHidden = [.exchanges, .bindings].contains { facts.observed.failures[$0] != nil }
         guard !wasConsumed else { return .work }
-        return isRoutingHidden || hasConsumedSibling ? .buffer : .work
+        // So does a queue on a broker that reports no consumers.
+        return isRoutingHidden || record.consumerCount == nil || hasConsumedSibling ? .buffer : .work
     }()
 
     /// The queues that send their failed messages here.

@@ -35,6 +35,12 @@ package enum Gap: Hashable, Sendable, Codable {
     /// does not name.
     case linksUnknown
     case statisticsOff
+    /// The metrics cannot replace the statistics.
+    case metricsUnusable(reason: String)
+    /// The figures come from the metrics, which do not show the connection of a channel.
+    case clientsUntraceable
+    /// The list costs the broker so much that it is read rarely. The times are in seconds.
+    case rationed(Source, age: Int, interval: Int)
     /// The user has no permission in these virtual hosts.
     case closedVhosts([String])
     /// The user sees only its own connections and channels.
@@ -89,6 +95,7 @@ package enum Gap: Hashable, Sendable, Codable {
     package var isEssential: Bool {
         switch self {
         case .failed(let source, _), .repeated(let source): Self.essentialLists.contains(source)
+        case .rationed(let source, let age, _): source == .queues && Seconds(age) > Timeline<Int>.maxGap
         case .overdue(let sources): !Self.essentialLists.isDisjoint(with: sources)
         case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
             .suspectsUnread, .depthsUnknown, .progressUnknown, .waitUnknown:
@@ -113,7 +120,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .otherVhosts: "choose a vhost with --vhost, or give the user that tag"
         case .progressUnknown: "check that a proxy passes requests for /api/queues/VHOST/NAME"
         case .statisticsOff:
-            "check management_agent.disable_metrics_collector, management.disable_stats and management.rates_mode"
+            "make the Prometheus metrics of all nodes available, or check management_agent.disable_metrics_collector, "
+                + "management.disable_stats and management.rates_mode"
         case .waitUnknown: "observe for longer, or lower the limit"
         case .repeated: "check the broker's load and management.db_cache_multiplier"
         case .alarmsUnknown, .depthsUnknown: "this is temporary if a node is starting or overloaded"
@@ -143,6 +151,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .nodesUnknown(let names): names.listed
         case .linksUnknown: "the links between the nodes"
         case .statisticsOff: "consumers and losses"
+        case .metricsUnusable: "the Prometheus metrics"
+        case .clientsUntraceable: "which client a channel belongs to"
+        case .rationed(let source, let age, _): "the last \(Seconds(age).asAge) of \(source.rawValue)"
         case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
         case .otherUsersClients: "clients of other users"
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
@@ -159,7 +170,10 @@ package enum Gap: Hashable, Sendable, Codable {
     package var reason: String {
         switch self {
         case .notRead: "they have not been read yet"
-        case .failed(_, let reason), .detailsFailed(let reason): reason
+        case .failed(_, let reason), .detailsFailed(let reason), .metricsUnusable(let reason): reason
+        case .clientsUntraceable: "the statistics are off, and the metrics do not show it"
+        case .rationed(_, _, let interval):
+            "the list is costly for the broker, so it is read every \(Seconds(interval).asAge)"
         case .overdue: "the broker has not answered in time"
         case .clientsUnread: "they are still being observed"
         case .alarmsUnknown: "the broker does not report them"
@@ -213,7 +227,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .countersUnsettled(let queues): return queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread, .repeated, .withoutFigures, .nodesHidden, .diskUnknown,
-            .lostFollowers, .pastUnknown, .visitorsUnknown, .unusedLimits:
+            .lostFollowers, .pastUnknown, .visitorsUnknown, .unusedLimits, .metricsUnusable, .clientsUntraceable,
+            .rationed:
             return self
         }
     }
@@ -239,6 +254,10 @@ package enum Gap: Hashable, Sendable, Codable {
         let isWaitingForUnknownNode = observed.nodes.contains { $0.isWaiting == true }
         if isWaitingForUnknownNode { gaps.append(.linksUnknown) }
         if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
+        for source in Source.allCases {
+            guard let interval = observed.rationed[source], let readAt = observed.readAt[source] else { continue }
+            gaps.append(.rationed(source, age: Int(facts.now - readAt), interval: interval))
+        }
         if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
             gaps.append(.detailsFailed(reason: failure.reason))
         }
@@ -260,6 +279,8 @@ package enum Gap: Hashable, Sendable, Codable {
         }
         if observed.traits.has(.singleLeader) { gaps.append(.lostFollowers) }
         gaps += facts.hasCounters ? ofMissingFigures(facts) : [.statisticsOff]
+        if let reason = observed.overview?.metricsProblem { gaps.append(.metricsUnusable(reason: reason)) }
+        if observed.overview?.counterSource != nil { gaps.append(.clientsUntraceable) }
         let closedVhosts = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
         if !closedVhosts.isEmpty { gaps.append(.closedVhosts(closedVhosts)) }
         if !observed.seesAllClients { gaps += [.otherUsersClients, .otherVhosts] }
@@ -320,7 +341,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// The gaps for the histories that the broker should have supplied. They close once Warren has its own.
     private static func ofMissingSamples(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
-        guard observed.traits.has(.keptCounters), facts.hasCounters, facts.observedFor < facts.periods.long else {
+        guard observed.keepsSamples, facts.hasCounters, facts.observedFor < facts.periods.long else {
             return []
         }
         // A single object may have none because it is new or has just closed.
@@ -379,7 +400,7 @@ extension QueueFacts {
     fileprivate var isObservedTooBriefly: Bool {
         guard role == .work, !facts.troubledObjects.contains(object) else { return false }
         // On RabbitMQ, wait until the queue's stored samples have been requested, because they may settle the question.
-        guard record.hasPast || !facts.observed.traits.has(.keptCounters) else { return false }
+        guard record.hasPast || !facts.observed.keepsSamples else { return false }
         // Consumers that have not finished a job yet may be stuck, or may just have long jobs.
         if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
         let isTooShortForTrend = history.span < facts.scaled(BacklogGrowth.minTime)

@@ -215,7 +215,10 @@ package struct Client: Hashable, Sendable, Codable {
     }
 
     /// The client's connection, as a problem refers to it. It has the client's name instead of the broker's.
-    package var object: BrokerObject { BrokerObject(.connection, name, in: vhost) }
+    /// False if only its channel is known, from the metrics. ``connection`` is then empty.
+    package var isTraceable: Bool { !connection.isEmpty }
+
+    package var object: BrokerObject { BrokerObject(.connection, isTraceable ? name : "with \(name)", in: vhost) }
 }
 
 extension Client {

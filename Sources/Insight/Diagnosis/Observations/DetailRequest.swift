@@ -91,7 +91,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The requests about channels, vhosts, nodes, connections and users. They are sent only to RabbitMQ.
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.traits.has(.keptCounters) else { return [] }
-        let oneOffQuestions = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
+        let pastRequests = facts.observed.keepsSamples ? channelRequests(facts) + vhostRequests(facts) : []
+        let oneOffQuestions = pastRequests.map { ClientQuestion(request: $0) }
         return oneOffQuestions + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts)
             + userQuestions(facts) + channelQuestions(facts)
     }
@@ -101,9 +102,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let observed = facts.observed
         // Queues are "screened" if there are so many that only their counts are listed. A screened queue is ranked with
         // the help of its settings, and is read for its statistics.
-        let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
+        let canScreen = observed.readAt[.settings] != nil && observed.overview?.lacksFigures != true
         // A queue that is listed with its statistics is read only for the broker's stored samples.
-        let keepsSamples = observed.traits.has(.keptCounters) && facts.hasCounters
+        let keepsSamples = observed.keepsSamples && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
         let otherSuspects =
             queuesWithUnlistedConsumers(facts) + queuesOfRepeatedList(facts) + exclusiveQueueToIdentify(facts)
@@ -257,7 +258,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// The minimum time between two individual readings of a screened queue.
     private static func pauseBetweenReadings(isUrgent: Bool, _ facts: Facts) -> Seconds {
         // If the broker keeps no samples, only frequent readings can build a history.
-        let needsOwnSamples = !facts.observed.traits.has(.keptCounters)
+        let needsOwnSamples = !facts.observed.keepsSamples
         return isUrgent || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
     }
 
@@ -327,7 +328,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         facts.observed.resources.sorted { $0.key < $1.key }.compactMap { name, node in
             let reportsMemoryUse = node.latest.memory != nil
             guard reportsMemoryUse else { return nil }
-            guard node.hasPast else { return ClientQuestion(request: .nodePast(name)) }
+            guard node.hasPast || !facts.observed.keepsSamples else { return ClientQuestion(request: .nodePast(name)) }
             let subject = BrokerObject(.node, name)
             guard facts.isOpen(.diskLow, subject) || facts.isOpen(.memoryLow, subject) else { return nil }
             return ClientQuestion(

@@ -51,6 +51,7 @@ struct Observations: Sendable {
     private(set) var readAt: [Source: Seconds] = [:]
     private(set) var failures: [Source: String] = [:]
     private(set) var overdue: [Source] = []
+    private(set) var rationed: [Source: Int] = [:]
     private(set) var repeats = RepeatedLists()
     /// The time for which the last stored answer of each list is known to be fresh. Even a new answer may have been
     /// cached for another client, at any time since Warren's previous request.
@@ -159,6 +160,7 @@ struct Observations: Sendable {
             resources[name]?.writeAheadLog = log
             resources[name]?.logAskedAt = now
         case .overdue(let sources): overdue = sources
+        case .rationed(let intervals): rationed = intervals
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
         case .overview(let overview): record(overview, at: now)
@@ -207,15 +209,24 @@ struct Observations: Sendable {
     }
 
     private mutating func record(_ overview: Overview, at now: Seconds) {
-        let wereStatisticsJustEnabled = self.overview?.statisticsDisabled == true && overview.statisticsDisabled != true
-        // The counters were missing until now, which would look in the histories as if they had stood still.
-        if wereStatisticsJustEnabled { queues.forgetHistories() }
+        if let earlier = self.overview, !overview.lacksFigures {
+            // Counters that were missing would seem to have stood still, and those of another source to have jumped.
+            if earlier.lacksFigures || earlier.counterSource != overview.counterSource { forgetCounters() }
+        }
         self.overview = overview
         identity.record(
             overview, queues, nodes: nodes, uptime: overview.node.flatMap { resources[$0]?.latest.uptime }, at: now)
         if let created = overview.connectionsCreated {
             connectionsCreated.append(Self.clamped(created.value), at: now)
         }
+    }
+
+    private mutating func forgetCounters() {
+        queues.forgetHistories()
+        connectionsCreated = Timeline()
+        for index in vhosts.values.indices { vhosts.values[index].history = Timeline() }
+        for index in exchanges.values.indices { exchanges.values[index].history = Timeline() }
+        for index in channels.values.indices { channels.values[index].history = Timeline() }
     }
 
     private mutating func record(_ links: [Link], ofConnection name: String, at now: Seconds) {
@@ -308,6 +319,9 @@ struct Observations: Sendable {
     var usesAlarmCheck: Bool { broker?.usesAlarmCheck == true }
 
     var isScreened: Bool { queues.isScreened }
+
+    /// Whether the broker can supply the recent past of an object.
+    var keepsSamples: Bool { traits.has(.keptCounters) && overview?.statisticsDisabled != true }
 
     /// The time from the first reading of a list to the last; 0 before the second.
     func readingSpan(of source: Source) -> Seconds { (readAt[source] ?? 0) - (firstReadAt[source] ?? 0) }

@@ -39,6 +39,8 @@ package enum Reading: Sendable, Codable {
     case failed(Source, reason: String)
     /// All lists that the broker should have sent by now, and has not.
     case overdue([Source])
+    /// The lists that are read less often than they should be, to spare the broker, with their intervals in seconds.
+    case rationed([Source: Int])
 
     /// This case and the next eight are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
     /// samples.
@@ -79,7 +81,7 @@ package enum Reading: Sendable, Codable {
         case .logins: .logins
         case .certificates: .certificates
         case .broker, .contact, .failed, .queue, .channel, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
-            .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .detailFailed:
+            .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .rationed, .detailFailed:
             nil
         }
     }

@@ -1,16 +1,8 @@
-package import WarrenManagementModel
+import WarrenManagementModel
 
 extension MessageStats {
     /// The minimum time between two samples from which a rate is computed. Closer samples reuse the previous rate.
     private static let shortestSpan: Duration = .milliseconds(100)
-
-    /// Every counter, in an order that recordings rely on.
-    package static var counters: [WritableKeyPath<MessageStats, Measured?>] {
-        [
-            \.publish, \.confirm, \.deliver, \.deliverNoAck, \.get, \.getNoAck, \.getEmpty, \.deliverGet, \.ack,
-            \.redeliver, \.returnUnroutable, \.dropUnroutable,
-        ]
-    }
 
     /// Computes each missing rate from the change of its counter since the `earlier` sample. A counter that decreased
     /// was reset, for example by a restart of the broker or a redeclared queue, so its rate stays nil.

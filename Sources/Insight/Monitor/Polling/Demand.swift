@@ -55,7 +55,8 @@ struct Demand: Equatable, Sendable {
         // If the wiring is built from the diagnosis's lists, the query for it reads only the bindings. Request the
         // consumers too.
         if broker.shared.contains(.wiring), visible.contains(.wiring) {
-            needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
+            let pace = listPace(broker, atMostEvery: PollingLimits.wiringInterval)
+            needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace))
         }
         if broker.counting != .off { needs += rowNeeds(broker) }
         needs += flowNeeds(broker)
@@ -184,7 +185,12 @@ struct Demand: Equatable, Sendable {
         case .queues where broker.counting == .management:
             return listPace(broker, atMostEvery: PollingLimits.minListedCountsInterval)
         case .queues, .exchanges, .connections, .channels: return listPace(broker)
-        case .wiring: return listPace(broker, atMostEvery: PollingLimits.wiringInterval)
+        case .wiring:
+            var pace = listPace(broker, atMostEvery: PollingLimits.wiringInterval)
+            guard !broker.capabilities.isEmbedded else { return pace }
+            pace.costFactor = PollingLimits.bindings.costFactor
+            pace.maxInterval = PollingLimits.bindings.maxInterval
+            return pace
         case .declared(let key):
             // `minInterval` applies to the embedded broker too, because the list is just as slow to compute there.
             var pace = listPace(broker)

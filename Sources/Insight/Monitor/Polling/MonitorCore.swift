@@ -63,6 +63,7 @@ struct MonitorCore: Sendable {
         cluster.mayAskNodes = asksNodes
         demand = Demand(interval: interval, visible: visible, page: queues)
         survey = diagnosis.map { Survey($0, wallClock: wallClock) }
+        if diagnosis?.isHurried == true { scheduler.budget.share = Budget.shares.brief }
         store = Store(MonitorState(endpoints: addresses, queues: queues))
         store.queueList.mayCount = countsQueues
         store.state.wallClock = wallClock

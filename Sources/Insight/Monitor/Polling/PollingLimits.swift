@@ -30,6 +30,8 @@ package enum PollingLimits {
     package static let remoteTimelineInterval: Duration = .seconds(1)
     /// The shortest interval for bindings and consumers, which rarely change.
     static let wiringInterval: Duration = .seconds(20)
+    /// Replaces ``listCostFactor`` and ``maxInterval`` for the bindings. Listing 30,000 takes RabbitMQ 2 s.
+    static let bindings = (costFactor: 200, maxInterval: Duration.seconds(600))
     /// The shortest interval for the leaders of queues.
     static let leadershipInterval: Duration = .seconds(1)
     /// RabbitMQ writes a line to its log for some kinds of request. On average, such requests are sent at most this

@@ -28,6 +28,9 @@ struct LinkEstimate: Sendable {
     /// The network latency: the part of each reply time that is not the broker's work. It is zero for a busy broker.
     var distance: Duration { isBusy ? .zero : roundTrip }
 
+    /// The part of a reply time that even the cheapest request would take. On a busy broker, it waits for the others.
+    var overhead: Duration { isBusy ? roundTrip * concurrency : roundTrip }
+
     /// Updates the round trip with a reply time. After every few replies to overlapping requests, it doubles the
     /// concurrency if they were quick, and halves it if they were slow.
     ///

@@ -5,7 +5,7 @@ import WarrenManagementModel
 ///
 /// - Needs for the same query are merged. A new query is due at once, and a reply that is no longer needed is dropped.
 /// - The most urgent queries go first, as many at once as the ``LinkEstimate`` allows.
-/// - A query that is expensive for the broker is repeated less often.
+/// - A query that is expensive for the broker is repeated less often, and the background stays within a ``Budget``.
 /// - A query that fails or hangs does not stop the others.
 struct Scheduler: Sendable {
     /// A query that has been sent.
@@ -42,6 +42,8 @@ struct Scheduler: Sendable {
         fileprivate(set) var error: EndpointError?
 
         var isInFlight: Bool { requestID != nil }
+        /// Whether neither the screen nor the states of the nodes wait for it.
+        fileprivate var isBackground: Bool { needs.first?.priority == .background }
     }
 
     /// How long a request may take, beyond a few round trips, before it counts as hanging. A hanging request no longer
@@ -49,6 +51,7 @@ struct Scheduler: Sendable {
     private static let hangingTime = Duration.seconds(5)
 
     private(set) var link = LinkEstimate()
+    var budget = Budget()
     private(set) var inFlight: [Request] = []
     /// While paused, only new queries and manual refreshes are sent.
     var isPaused = false {
@@ -208,6 +211,7 @@ struct Scheduler: Sendable {
                 }
             }
         }
+        if divideBudget() { rescheduleAll() }
         return request
     }
 
@@ -242,7 +246,36 @@ struct Scheduler: Sendable {
     }
 
     /// The interval that a query would have if `pace` were the only pace requested for it.
-    func interval(of query: Query, at pace: Pace) -> Duration { pace.interval(cost: cost(of: self[query])) }
+    func interval(of query: Query, at pace: Pace) -> Duration { interval(of: self[query], at: pace) }
+
+    /// Whether the budget makes a query wait for longer than `pace` would.
+    func isRationed(_ query: Query, at pace: Pace) -> Bool {
+        interval(of: query, at: pace) > pace.interval(cost: cost(of: self[query]))
+    }
+
+    private func interval(of slot: Slot, at pace: Pace) -> Duration {
+        let wanted = pace.interval(cost: cost(of: slot))
+        guard slot.isBackground else { return wanted }
+        return max(wanted, budget.minInterval(work: work(on: slot)).rounded(.up, to: pace.beat))
+    }
+
+    /// Shares the budget among the background queries. Returns whether any interval may have changed.
+    private mutating func divideBudget() -> Bool {
+        let loads = slots.values.filter(\.isBackground).compactMap { slot in
+            fastestPace(of: slot).map { work(on: slot) / $0.interval(cost: cost(of: slot)) }
+        }
+        return budget.divide(among: loads)
+    }
+
+    private func fastestPace(of slot: Slot) -> Pace? {
+        let cost = cost(of: slot)
+        return slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
+    }
+
+    /// The part of the last answer's cost that is due to its size, and not to a broker that is slow with everything.
+    private func work(on slot: Slot) -> Duration {
+        slot.replyTimes.reduce(.zero) { $0 + max(.zero, $1 - link.overhead) }
+    }
 
     /// The time at which an answer turns stale: after two missed refreshes, allowing a round trip for each.
     func expiry(ofAnswerAt time: Duration, interval: Duration) -> Duration {
@@ -261,16 +294,18 @@ struct Scheduler: Sendable {
         slots[query] = rescheduled(slot)
     }
 
-    private mutating func rescheduleAll() { slots = slots.mapValues(rescheduled) }
+    private mutating func rescheduleAll() {
+        _ = divideBudget()
+        slots = slots.mapValues(rescheduled)
+    }
 
     /// Returns a copy of the slot with its interval and its due time recomputed.
     private func rescheduled(_ slot: Slot) -> Slot {
         var slot = slot
         slot.dueAt = nil
         guard !slot.needs.isEmpty else { return slot }
-        let cost = cost(of: slot)
-        let fastestPace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
-        slot.interval = fastestPace?.interval(cost: cost)
+        let fastestPace = fastestPace(of: slot)
+        slot.interval = fastestPace.map { interval(of: slot, at: $0) }
         guard !slot.isInFlight else { return slot }
         let dueAt = slot.forcedAt ?? repeatTime(of: slot, pace: fastestPace)
         slot.dueAt = dueAt.map { max($0, slot.notBefore) }

@@ -33,7 +33,7 @@ struct Store: Sendable {
     /// The number of items in a list across all vhosts. If the overview and the list itself disagree, the larger figure
     /// is used, so that the monitor does not switch back and forth between two ways of reading the list.
     func length(of list: Resource) -> Int {
-        let totals = state.overview.value?.objectTotals
+        let totals = state.overview.value?.objectTotals ?? state.capabilities?.initialTotals
         let total: Int? =
             switch list {
             // Until the overview has a total, use the number of queues that was read with the capabilities.

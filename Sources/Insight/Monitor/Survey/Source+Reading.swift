@@ -108,6 +108,7 @@ extension DetailRequest {
     {
         switch self {
         case .queue(let id):
+            guard try await endpoint.capabilities().keepsHistory else { return nil }
             let (queue, past) = try await rabbitMQ.queueWithPast(id)
             return .queue(queue, past: past)
         case .channel(let name): return .channel(try await endpoint.channel(name: name))

@@ -32,7 +32,7 @@ struct Survey: Sendable {
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
     /// The longest interval for a list of figures. It must stay below two minutes, after which the diagnosis drops a
-    /// timeline that has had no new value.
+    /// timeline that has had no new value. Only the ``Budget`` can extend it, and that is reported as a gap.
     private static let maxFiguresInterval = Duration.seconds(100)
     private static let maxSettingsInterval = Duration.seconds(600)
     /// The interval for checking again on a list that the broker does not provide.
@@ -63,6 +63,7 @@ struct Survey: Sendable {
     private var nodes: [NodeReport]?
     private var nodesError: EndpointError?
     private var overdue: [Source] = []
+    private var rationed: [Source: Int] = [:]
     private var backlogs: [Backlog] = []
 
     init(_ options: DiagnosisOptions, wallClock: Seconds) {
@@ -104,7 +105,7 @@ struct Survey: Sendable {
     /// admitted request. `roundTrip` and `queueCount` decide whether queues are read in batches.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
         // A batch fetches stored samples, but no consumers. These must then come from their own list.
-        let canUseBatches = profile?.capabilities.has(.keptCounters) == true && !diagnosis.lacksConsumers
+        let canUseBatches = diagnosis.canAskForSamples && !diagnosis.lacksConsumers
         let minBatchSize =
             canUseBatches ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
         // Round the time down, so that the budget is refilled only once per tick.
@@ -249,12 +250,19 @@ struct Survey: Sendable {
         objects.replaceWaiting(by: diagnosis.requests, at: now)
     }
 
-    /// Passes the overdue lists and the shown backlogs to the diagnosis, if they have changed.
+    /// Passes the overdue and rationed lists and the shown backlogs to the diagnosis, if they have changed.
     private mutating func recordListChanges(_ state: MonitorState, _ scheduler: Scheduler, at now: Duration) {
         // Nothing is polled during a pause, so no list may become overdue then.
         let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
         let previouslyOverdue = exchange(&overdue, with: overdueSources)
         if overdueSources != previouslyOverdue { record(.overdue(overdueSources), at: now) }
+        let rationedIntervals = lists.filter { scheduler.isRationed($1.query, at: $1.pace) }.mapValues {
+            Int(scheduler.interval(of: $0.query, at: $0.pace) / .seconds(1))
+        }
+        if exchange(&rationed, with: rationedIntervals) != rationedIntervals {
+            record(.rationed(rationedIntervals), at: now)
+        }
+
         let shownBacklogs = state.backlogs
         let previousBacklogs = exchange(&backlogs, with: shownBacklogs)
         if shownBacklogs != previousBacklogs { record(.backlogs(shownBacklogs), at: now) }

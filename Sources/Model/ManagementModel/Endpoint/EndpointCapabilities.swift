@@ -44,6 +44,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// The number of queues when the capabilities were read; `nil` if the endpoint cannot count them all at once
     /// (``QueueCounting``).
     package var countableQueues: Int?
+    /// How many objects the broker had when the capabilities were read, so that long lists are known from the start.
+    package var initialTotals = ObjectTotals()
     /// Whether the broker keeps past samples of its statistics (``HistoryKeeping``).
     package var keepsHistory = false
     /// Whether ``Inspecting/nodes()`` lists the whole cluster. LavinMQ lists only the node that answers.

@@ -50,6 +50,9 @@ package struct ConsumerInfo: Hashable, Sendable, Codable {
 }
 
 extension ConsumerInfo {
+    /// Whether it is known only from the metrics, and has had no delivery that would show its channel.
+    package var hasHadNoDelivery: Bool { channelDetails?.number != nil && channelDetails?.name == nil }
+
     /// Whether the broker lists it as the single active consumer of its queue.
     package var isSingleActive: Bool { activityStatus == "single_active" }
 
@@ -79,6 +82,9 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
     /// How the client identifies itself. The management API has no such field, so the endpoint copies it from the
     /// connection.
     package var client = ClientName()
+
+    /// Whether this is a channel from the metrics, which do not show its connection.
+    package var isUntraceable: Bool { number != nil && connectionName == nil }
 
     package init(
         name: String? = nil, number: Int? = nil, connectionName: String? = nil, user: String? = nil,

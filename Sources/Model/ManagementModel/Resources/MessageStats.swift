@@ -40,6 +40,9 @@ extension MessageStats: Codable {
         ]
     }
 
+    /// Every counter, in an order that recordings rely on.
+    package static var counters: [WritableKeyPath<MessageStats, Measured?>] { fields.map(\.1) }
+
     /// Reads the object leniently: a counter that is missing or not a number is `nil`.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: FieldName.self)

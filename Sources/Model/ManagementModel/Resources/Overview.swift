@@ -23,8 +23,9 @@ package struct Overview: Hashable, Sendable, Codable {
     package var ratesMode: String?
     /// Whether the operator has turned statistics off.
     package var statisticsDisabled: Bool?
-    /// Whether the endpoint takes the figures from the Prometheus metrics of all nodes, because statistics are off.
-    package var usesMetrics: Bool?
+    /// Set if the figures come from the Prometheus metrics of all nodes, because statistics are off. Counters may be
+    /// compared only while it stays the same.
+    package var counterSource: Int?
     /// Why the metrics cannot replace the statistics, as a clause. No broker sends this field or the one above.
     package var metricsProblem: String?
     package var queueTotals: QueueTotals
@@ -61,7 +62,7 @@ package struct Overview: Hashable, Sendable, Codable {
         case warrenVersion = "warren_version"
         case ratesMode = "rates_mode"
         case statisticsDisabled = "disable_stats"
-        case usesMetrics = "uses_metrics"
+        case counterSource = "counter_source"
         case metricsProblem = "metrics_problem"
         case queueTotals = "queue_totals"
         case objectTotals = "object_totals"
@@ -99,7 +100,7 @@ package struct Overview: Hashable, Sendable, Codable {
         warrenVersion = container.text(.warrenVersion)
         ratesMode = container.text(.ratesMode)
         statisticsDisabled = container.lenient(.statisticsDisabled)
-        usesMetrics = container.lenient(.usesMetrics)
+        counterSource = container.lenient(.counterSource)
         metricsProblem = container.text(.metricsProblem)
         queueTotals = container.lenient(.queueTotals) ?? QueueTotals()
         objectTotals = container.lenient(.objectTotals) ?? ObjectTotals()
@@ -143,7 +144,7 @@ package struct Listener: Hashable, Sendable, Codable {
 
 extension Overview {
     /// Whether the statistics are off, and no metrics replace them.
-    package var lacksFigures: Bool { statisticsDisabled == true && usesMetrics != true }
+    package var lacksFigures: Bool { statisticsDisabled == true && counterSource == nil }
 
     /// Whether queues, exchanges and channels come with message counters and rates.
     package var countsMessages: Bool { !lacksFigures && ratesMode != "none" }

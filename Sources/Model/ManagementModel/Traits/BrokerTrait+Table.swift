@@ -235,6 +235,10 @@ extension BrokerTrait {
     /// - Source: measured on RabbitMQ 4.2.5 and 4.3.6
     package static let awaitsDisconnectedConsumers = BrokerTrait(rabbitMQ: .since(4, 3))
 
+    /// Its metrics count messages by queue and by exchange, and not only by channel.
+    /// - Source: measured on RabbitMQ 3.13.7, 4.0.5 and 4.3.6
+    package static let metricsByQueue = BrokerTrait(rabbitMQ: .since(4, 0))
+
     /// It builds a whole list for each of its pages, so that a page costs it nearly as much as all of them.
     /// - Source: measured on RabbitMQ 4.3.6 with 5,000 channels
     package static let buildsWholeLists = BrokerTrait(rabbitMQ: .all)

@@ -33,6 +33,7 @@ struct SideEffectTests {
         /// Nil without the plugin that lists them.
         var links: [FederationLink]? = []
         var mayReadPlugins = true
+        var mayListAllBindings = true
 
         func runtimeParameters(vhost: String?) throws(EndpointError) -> [ParameterInfo] {
             guard mayReadPlugins else { throw .forbidden("the list", tagNeeded: "monitoring") }
@@ -79,7 +80,10 @@ struct SideEffectTests {
         }
         func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> { Page(whole: exchangeList) }
         func bindings(_ scope: BindingScope) -> [BindingInfo] {
-            bindingList.filter { [.all(vhost: "/"), .fromExchange($0.sourceID), $0.destinationScope].contains(scope) }
+            #expect(mayListAllBindings || scope != .all(vhost: "/"))
+            return bindingList.filter {
+                [.all(vhost: "/"), .fromExchange($0.sourceID), $0.destinationScope].contains(scope)
+            }
         }
         func connections(_ request: ListRequest) -> Page<ConnectionInfo> { Page(whole: connectionList) }
         func channels(_ request: ListRequest) -> Page<ChannelInfo> { Page(whole: []) }
@@ -95,6 +99,20 @@ struct SideEffectTests {
         func says(_ mutation: Mutation) async throws -> [String] {
             try await mutation.order.readConsequences(self).get().effects.sentences
         }
+    }
+
+    @Test("declaring a queue reads only the bindings that its dead letters follow", arguments: [false, true])
+    func fewBindings(isBound: Bool) async throws {
+        var broker = Broker(queueList: [queue("failed")], exchangeList: [exchange("dlx"), exchange("inner")])
+        broker.bindingList = [
+            BindingInfo(vhost: "/", source: "dlx", destination: "inner", destinationType: .exchange, routingKey: "")
+        ]
+        if isBound {
+            broker.bindingList.append(BindingInfo(vhost: "/", source: "inner", destination: "failed", routingKey: ""))
+        }
+        broker.mayListAllBindings = false
+        let settings = QueueSettings(arguments: ["x-dead-letter-exchange": "dlx"])
+        #expect(try await broker.predicts(.declareQueue(id("new"), settings)).contains("has no binding") == !isBound)
     }
 
     /// `test_flow.py` has recorded the lists on RabbitMQ 4.3.6, where that stop did delete the queue.

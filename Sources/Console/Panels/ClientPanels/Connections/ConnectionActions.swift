@@ -3,6 +3,7 @@ import WarrenChanges
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 import WarrenTopology
@@ -40,6 +41,9 @@ extension Action {
 
 extension Precondition {
     fileprivate static let closableConnection = Precondition.endpoint { endpoint, state in
+        if state.monitor.overview.value?.counterSource != nil, state.panelType.clients(state).isEmpty {
+            return "the statistics are off, and the metrics do not show which connection a channel belongs to"
+        }
         guard let user = endpoint.user, !user.has(.administrator) else { return nil }
         let owners = state.panelType.clients(state).compactMap(\.user)
         guard let owner = owners.first(where: { $0.exact != user.name.exact }) else { return nil }

@@ -188,7 +188,7 @@ extension PanelContext {
         let isChannelSelected = targetObject?.panel == .channels
         guard !isChannelSelected, let cause = selectedProblem?.problem.cause else { return [] }
         let isFixedByClosing = cause.remedies.contains { $0.action == .closeConnection }
-        return isFixedByClosing ? cause.clients.uniqued(on: \.connection) : []
+        return isFixedByClosing ? cause.clients.filter(\.isTraceable).uniqued(on: \.connection) : []
     }
 
     /// The name of a problem's subject. It is prefixed with the vhost if an object of the same name in another vhost

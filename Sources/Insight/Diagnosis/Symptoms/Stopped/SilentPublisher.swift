@@ -23,7 +23,10 @@ struct SilentPublisher: ProblemRule {
             // The history that showed a client grows old, so an earlier finding holds while that client is connected.
             func clients(of channels: [ChannelInfo], or earlier: [Client]?) -> [Client] {
                 guard channels.isEmpty else { return channels.compactMap(facts.client) }
-                return (earlier ?? []).filter { facts.observed.connections[$0.connection] != nil }
+                return (earlier ?? []).filter { client in
+                    facts.observed.connections[client.connection] != nil
+                        || facts.observed.channels[client.channel ?? ""] != nil
+                }
             }
             let suspects = clients(of: silence.stoppedChannels.map(\.info), or: earlierCause?.suspects)
             let wasReportedWithoutClient = earlierCause?.suspects.isEmpty == true

@@ -191,7 +191,7 @@ extension QueueFacts {
     /// The consumer that is proven to hold most of the unacknowledged messages. A channel's count may include other
     /// queues, so the proof is that the other consumers hold too few.
     var busiestConsumer: Consumer? {
-        func mostHeld(by consumer: Consumer) -> Int { consumer.channel?.last?.unacked ?? latest.unacked }
+        func mostHeld(by consumer: Consumer) -> Int { consumer.mostHeld ?? latest.unacked }
         let ascending = consumers.sorted { mostHeld(by: $0) < mostHeld(by: $1) }
         let heldByOthers = ascending.dropLast().reduce(0) { $0 + mostHeld(by: $1) }
         return heldByOthers * 2 < latest.unacked ? ascending.last : nil
