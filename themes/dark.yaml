@@ -18,9 +18,9 @@ styles:
   button: { fg: "#e6eaef", bg: "#2e3843" }
   focus: { fg: "#0b0f14", bg: "#7cc7ff", bold: true }
   publish: { fg: "#5fafff" }
-  deliver: { fg: "#5fd7d7" }
+  deliver: { fg: "#ff87d7" }
   ack: { fg: "#afafff" }
-  depth: { fg: "#d7afd7" }
+  depth: { fg: "#5fd7d7" }
   confirm: { fg: "#87afff" }
   unacked: { fg: "#d7afff" }
   meter: { fg: "#87afd7" }

@@ -17,9 +17,9 @@ styles:
   button: { fg: "#ffffff", bg: "#303030" }
   focus: { fg: "#000000", bg: "#ffff00", bold: true }
   publish: { fg: "#8cb8ff" }
-  deliver: { fg: "#00e8ff" }
+  deliver: { fg: "#ff87d7" }
   ack: { fg: "#d0a8ff" }
-  depth: { fg: "#ffb8f0" }
+  depth: { fg: "#00e8ff" }
   confirm: { fg: "#b0c0ff" }
   unacked: { fg: "#e0b0ff" }
   meter: { fg: "#a0d0ff" }

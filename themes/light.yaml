@@ -18,9 +18,9 @@ styles:
   button: { fg: "#1d2329", bg: "#d3d9e0" }
   focus: { fg: "#0b0f14", bg: "#afd7ff", bold: true }
   publish: { fg: "#005faf" }
-  deliver: { fg: "#005f5f" }
+  deliver: { fg: "#af0087" }
   ack: { fg: "#5f5f87" }
-  depth: { fg: "#5f005f" }
+  depth: { fg: "#005f5f" }
   confirm: { fg: "#5f5faf" }
   unacked: { fg: "#5f5f87" }
   meter: { fg: "#5f5f87" }

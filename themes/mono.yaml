@@ -17,8 +17,8 @@ styles:
   button: { fg: "#ececec", bg: "#333333" }
   focus: { fg: "#000000", bg: "#e4e4e4", bold: true }
   publish: { fg: "#ffffff" }
-  deliver: { fg: "#b8b8b8" }
-  ack: { fg: "#8c8c8c" }
+  deliver: { fg: "#8c8c8c" }
+  ack: { fg: "#b8b8b8" }
   depth: { fg: "#e0e0e0" }
   confirm: { fg: "#d0d0d0" }
   unacked: { fg: "#b8b8b8" }

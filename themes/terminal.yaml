@@ -17,9 +17,9 @@ styles:
   button: { fg: default }
   focus: { fg: blue, bold: true, reverse: true }
   publish: { fg: blue }
-  deliver: { fg: cyan }
-  ack: { fg: magenta }
-  depth: { fg: magenta }
+  deliver: { fg: magenta }
+  ack: { fg: cyan }
+  depth: { fg: cyan }
   confirm: { fg: cyan }
   unacked: { fg: magenta }
   meter: { fg: blue }

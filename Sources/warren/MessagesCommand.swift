@@ -415,7 +415,11 @@ struct MessagesCommand: Subcommand {
             let result = await Result {
                 let heldMessages = try await readAllMessages(from: source)
                 let listedOrder = order.listing(heldMessages, waiting: source.hold?.waiting ?? 0)
-                guard listedOrder.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
+                guard listedOrder.count > 0, let holder = source as? any MessageMoving else {
+                    var tally = MoveTally()
+                    tally.missingField = MissingFields(of: order.selection, in: heldMessages).clause
+                    return tally
+                }
                 let plan = try await MovePlan.read(listedOrder, at: endpoint)
                 if listedOrder.isReviewed {
                     try await confirm(plan, heading: heading)

@@ -30,7 +30,7 @@ struct QueuesCommand: Subcommand {
             discussion: """
                 \(EndpointOptions.defaultAddressHelp)
 
-                A filter can compare ready, unacked, age, total, consumers, in, type, state, node, policy and more; ? in the \
+                A filter can compare ready, unacked, age, total, consumers, unused, in, type, state, node and more; ? in the \
                 console's Queues panel lists the fields. Dead-letter queues are found by their names, such as '*.dlq ready>0'.
                 """)
         static let helpPage = HelpPage(
@@ -53,12 +53,14 @@ struct QueuesCommand: Subcommand {
                 throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
             }
             let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
-                of: .queues, diagnoses: true, withAllPages: true)
+                of: .queues, diagnoses: true, findsQueueUses: Snapshot.needsQueueUses(filter: filter),
+                withAllPages: true)
             let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
             if snapshot.monitor.vhosts.value?.allSatisfy(\.isClosed) == true {
                 throw Failure("the user has no permission in any vhost, so no queue can be listed", .notPermitted)
             }
             if let missingRowsNote = snapshot.gap { Main.warn(missingRowsNote) }
+            if let note = filteredSnapshot.unusedNote { Main.warn(note) }
             if let note = filteredSnapshot.undecidedNote {
                 // With statistics, only new and unavailable queues lack figures, and the rest of the list is of use.
                 if snapshot.monitor.areStatisticsOff { throw Failure(note + "; its statistics are off", .unavailable) }

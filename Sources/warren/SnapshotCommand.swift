@@ -108,13 +108,15 @@ extension EndpointOptions {
     /// Reads one panel of the broker. Without `withAllPages`, a long list has only the page that the console would
     /// load.
     func snapshot(
-        of panel: PanelID, size: Size = ConsoleSession.snapshotSize, diagnoses: Bool = false, withAllPages: Bool
+        of panel: PanelID, size: Size = ConsoleSession.snapshotSize, diagnoses: Bool = false,
+        findsQueueUses: Bool = false, withAllPages: Bool
     ) async throws -> Snapshot {
         try await withTarget { target in
             let defaultDisplay = try DisplayOptions.parse([])
             var settings = try defaultDisplay.settings()
             settings.context = target.context.map(ContextLabel.init)
             settings.diagnosis.isHurried = true
+            settings.diagnosis.findsQueueUses = findsQueueUses
             settings.diagnosis.maxWaits = target.context?.maxWaits ?? []
             settings.queues.vhost = target.vhost
             settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)

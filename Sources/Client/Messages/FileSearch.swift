@@ -41,12 +41,15 @@ final class FileSearch: MessageSource {
         throws(MessageFileError)
     {
         let now = Int(Date().timeIntervalSince1970 * 1_000)
+        var missingFields = MissingFields(of: selection)
         while !contents.withLock({ $0.isClosed }), let savedMessage = try reader.next() {
             guard !restoredLines.contains(reader.line) else { continue }
             let message = ReadMessage(savedMessage, line: reader.line, receivedAt: now)
             let isMatch = selection.matches(message)
+            missingFields.look(at: message)
             contents.withLock { contents in
                 contents.status.searched += 1
+                contents.status.missingFields = missingFields
                 contents.status.share = min(1, Double(reader.position) / Double(max(1, reader.size)))
                 guard isMatch else { return }
                 contents.pendingMatches.append(message)

@@ -613,6 +613,7 @@ final class MoveRun: @unchecked Sendable {
         let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
         tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
         tally.hasDiskFailed = hasDiskFailed
+        tally.missingField = router.missingFields.clause
         // The destinations were counted on publishing, so they are accurate only if every message was then moved.
         let publishedToOriginsCount = destinations.values.reduce(0, +)
         if tally.moved == publishedToOriginsCount { tally.destinations = destinations }

@@ -53,6 +53,8 @@ package protocol Panel: Sendable {
 
     /// The object that actions apply to.
     static func target(_ state: any PanelContext) -> ObjectRef?
+    /// Says what the ``target(_:)`` is if the selected row shows more than that; nil if the row is the target.
+    static func targetNote(_ state: any PanelContext) -> String?
     /// Why an action cannot be applied to the selection; nil if it can. By default, an action that needs a selection is
     /// refused only if nothing is selected.
     static func refusal(of action: Action, _ state: any PanelContext) -> String?
@@ -84,6 +86,7 @@ extension Panel {
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {}
     package static func clients(_ state: any PanelContext) -> [Client] { [] }
     package static func target(_ state: any PanelContext) -> ObjectRef? { state.list.target }
+    package static func targetNote(_ state: any PanelContext) -> String? { nil }
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? { nil }
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
         action.needsSelection && target(state) == nil ? noTarget : nil

@@ -48,6 +48,8 @@ package enum PanelEffect: Sendable {
 
     /// Rebuilds the rows of one panel, or of all panels for nil, after a panel's own data has changed.
     case reload(PanelID?)
+    /// Lists the open panel's rows that are ``Row/isFoldable``, or leaves them out again.
+    case toggleFoldedRows
     /// Resets a list's selection, filter and marks, and shows its rows unsorted.
     case reset(PanelID)
     /// Selects an object once it is listed; nil stops waiting for one.

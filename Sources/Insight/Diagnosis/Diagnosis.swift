@@ -1,4 +1,5 @@
 package import WarrenBasics
+package import WarrenManagementModel
 
 /// Seconds on the caller's clock, which may start at any fixed moment.
 package typealias Seconds = Double
@@ -34,6 +35,10 @@ package struct Diagnosis: Sendable {
     /// The lists that a rule needs to see again before it can decide. They should be read soon, even if they are
     /// costly.
     package private(set) var listsInDoubt: Set<Source> = []
+    /// Whether ``evaluate(at:)`` also finds the ``queueUses``. That takes a look at every queue and every route.
+    package var findsQueueUses = false
+    /// The use of each queue for which it is known; empty unless ``findsQueueUses`` is set.
+    package private(set) var queueUses: [QueueID: QueueUse] = [:]
     /// Whether the rules of ``Layer/cause`` are applied. Tests turn this off to show that the symptoms alone are enough
     /// to detect a problem.
     var findsCauses = true
@@ -76,6 +81,7 @@ package struct Diagnosis: Sendable {
         let applicable = Self.keepingKinds(detections, facts).filter { !WaitLimitExceeded.replaces($0, facts) }
         log.update(with: Self.withoutExplainedSymptoms(applicable, facts), changes: changes.confirmed, facts)
         requests = DetailRequest.all(facts)
+        queueUses = findsQueueUses ? facts.queueUses : [:]
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 

@@ -9,6 +9,8 @@ package struct Focus: Hashable, Sendable {
     package var filter: QueueFilter?
     /// The object whose charts are open. The samples that the broker keeps of the object are requested once.
     package var chart: ChartSubject?
+    /// Whether the screen needs ``MonitorState/queueUses``.
+    package var showsQueueUses = false
 
     package init(rows: [QueueID] = [], filter: QueueFilter? = nil, chart: ChartSubject? = nil) {
         self.rows = rows

@@ -78,6 +78,9 @@ package struct MonitorState: Sendable {
     package var isRecorded = false
     /// What the diagnosis has found, on the whole broker.
     @Indirect package var problems = ProblemLog()
+    /// Which queues are unused, as far as that is known. It is empty unless ``Focus/showsQueueUses`` or
+    /// ``DiagnosisOptions/findsQueueUses`` asks for it.
+    package var queueUses: [QueueID: QueueUse] = [:]
     /// Why the last request failed, for each list that the diagnosis could not read.
     package var surveyErrors: [Source: EndpointError] = [:]
     /// Past samples for charts.

@@ -212,6 +212,8 @@ package struct MoveTally: Hashable, Sendable {
     package var seen = 0
     /// How many messages were looked at but not moved, by reason.
     package var staying: [StayReason: Int] = [:]
+    /// The ``MissingFields/clause`` for the selection and the messages that were looked at.
+    package var missingField: String?
     /// How many messages were sent back to each queue; empty for any other target, and if some were not confirmed.
     package var destinations: [ExactName: Int] = [:]
     /// Messages that may be in both places, because a connection ended before the broker had confirmed the copy or
@@ -258,6 +260,7 @@ package struct MoveTally: Hashable, Sendable {
         sum.destinations.merge(destinations, uniquingKeysWith: +)
         sum.atRisk = atRisk + next.atRisk
         sum.gone.formUnion(gone)
+        if seen > 0, missingField == nil { sum.missingField = nil }
         return sum
     }
 }

@@ -148,6 +148,8 @@ package struct SearchStatus: Hashable, Sendable {
     /// The fraction of the file that has been read, from 0 to 1.
     package var share = 0.0
     package var isDone = false
+    /// The fields of the filter that none of the searched messages has.
+    package var missingFields = MissingFields(of: MessageSelection())
 
     package init() {}
 }

@@ -4,7 +4,7 @@ import WarrenBasics
 /// Selects the messages for which every condition holds: the filter of the browser, of a move and of the command line.
 ///
 /// ```text
-/// reason=expired age>2h error="card declined" timeout !key=heartbeat
+/// reason=expired age>2h error="card declined" body.customer.id=7 timeout !key=heartbeat
 /// ```
 package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
@@ -15,6 +15,14 @@ package struct MessageSelection: Hashable, Sendable {
         /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
         case text([UInt8])
         indirect case not(Condition)
+
+        var fieldName: String? {
+            switch self {
+            case .field(let name, _): name
+            case .not(let condition): condition.fieldName
+            case .olderThan, .youngerThan, .text: nil
+            }
+        }
     }
 
     /// Why a text is not a valid selection.
@@ -28,12 +36,25 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// A short explanation of the filter syntax, which is shown in forms and in `--help`.
     package static let hint =
-        "All terms must match: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
-        + "error=\"card declined\", or any text. !word excludes."
+        "All terms must match: any text, a JSON field as body.customer_id=7, a header or property as app_id=shop, "
+        + "reason=expired, origin=QUEUE, key=order.eu or age>2h. !term excludes."
 
     /// The selection as it was written.
-    package private(set) var text = ""
+    package var text: String { words.joined(separator: " ") }
+    /// The text of each of the ``conditions``.
+    private var words: [String] = []
     private var conditions: [Condition] = []
+
+    /// The names on the left of an equals sign.
+    var fieldNames: [String] { conditions.compactMap(\.fieldName) }
+
+    /// The ``text`` with another name in place of one of the ``fieldNames``.
+    func text(renaming name: String, to newName: String) -> String {
+        let newWords = zip(words, conditions).map { word, condition in
+            condition.fieldName == name ? word.replacing(name, with: newName, maxReplacements: 1) : word
+        }
+        return newWords.joined(separator: " ")
+    }
 
     /// Whether every message is selected.
     package var isEmpty: Bool { conditions.isEmpty }
@@ -51,9 +72,8 @@ package struct MessageSelection: Hashable, Sendable {
             if character == " ", !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
         }
         if isQuoted { throw Problem(text: "a quote is not closed") }
-        words.removeAll(where: \.isEmpty)
-        self.text = words.joined(separator: " ")
-        for word in words { conditions.append(try Self.condition(word[...])) }
+        self.words = words.filter { !$0.isEmpty }
+        for word in self.words { conditions.append(try Self.condition(word[...])) }
     }
 
     /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME=VALUE`, or else text to search for. A word that
@@ -74,7 +94,7 @@ package struct MessageSelection: Hashable, Sendable {
         }
         let name = String(word[..<equalsSign])
         let value = unquoted(word[equalsSign...].dropFirst())
-        if name.isEmpty { throw Problem(text: "'\(word)' has no header name before the =") }
+        if name.isEmpty { throw Problem(text: "'\(word)' has no name before the =") }
         if name == "reason", !reasons.contains(value) {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
         }

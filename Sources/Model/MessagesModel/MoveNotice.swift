@@ -185,6 +185,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
         warn(of: losses, plan.order)
         if plan.order.target == .origin { destinations = Self.destinations(counts.byQueue) }
+        if let clause = router.missingFields.clause { warnings.append(clause.capitalizedFirst + ".") }
         warnings += counts.warnings
         details += counts.details
     }

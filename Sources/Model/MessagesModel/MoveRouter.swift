@@ -102,11 +102,16 @@ package struct MoveRouter: Sendable {
     private static let maxCachedDecisions = 1_000
 
     package let plan: MovePlan
+    /// The fields of the order's selection that no message so far has had.
+    package private(set) var missingFields: MissingFields
     private var cachedDecisions: [Address: Decision] = [:]
     private var missingPermissions: Set<WritePermission> = []
 
     /// Creates a router. Use one for each move, because it caches its decisions.
-    package init(_ plan: MovePlan) { self.plan = plan }
+    package init(_ plan: MovePlan) {
+        self.plan = plan
+        missingFields = MissingFields(of: plan.order.selection)
+    }
 
     /// Records permissions that the user lacks, so that later decisions avoid those exchanges and keys.
     package mutating func avoid(_ missing: Set<WritePermission>) {
@@ -140,6 +145,7 @@ package struct MoveRouter: Sendable {
     /// messages with the same address get the same route.
     private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
+        missingFields.look(at: message)
         guard order.selection.matches(message) else { return .stays(.unselected) }
         if needsWarningAboutProtocol(message) { return .stays(.otherProtocol) }
         guard let topology = plan.target else {

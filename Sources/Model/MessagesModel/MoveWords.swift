@@ -59,6 +59,7 @@ extension MoveTally {
         // Only a move by a shovel has an estimated count, and a shovel replaces the routing key.
         if isEstimate { parts.append("their routing key is now \(order.target.words)") }
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
+        if let missingField { parts.append(missingField) }
         parts += clausesAboutUnsearchedMessages(order)
         parts += caveats.clauses
         if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }

@@ -135,8 +135,8 @@ package struct ReadMessage: Hashable, Sendable {
     /// The names that ``value(named:)`` knows besides properties and headers.
     package static let ownNames = ["reason", "origin", "key", "exchange"]
 
-    /// The value of one of the ``ownNames``, a property or a header, as text; nil if the message has none. The prefix
-    /// `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
+    /// The value of one of the ``ownNames``, a header, a property or a ``BodyField``, as text; nil if the message has
+    /// none. The prefix `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
     package func value(named name: String) -> String? {
         switch name {
         case "key": return routingKey
@@ -150,6 +150,7 @@ package struct ReadMessage: Hashable, Sendable {
             if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst("header.".count))] {
                 return header.words
             }
+            if BodyField.isPath(name), let field = bodyFields(where: { $0 == name }).first { return field.text }
             let isPathInHeader = name.contains { $0 == "." || $0 == "[" }
             let fields = isPathInHeader ? headerFields : propertyFields
             return fields.first { $0.name == name }?.value.words

@@ -32,12 +32,6 @@ package enum Figures {
         return count(Int(exactly: value.rounded()) ?? Int.max)
     }
 
-    /// A rate per second with its sign: "+120", "-3.0", "0".
-    package static func signedRate(_ value: Double) -> String {
-        if value < 0 { return "-" + rate(-value) }
-        return (value > 0 ? "+" : "") + rate(value)
-    }
-
     /// A size in bytes, in units of 1024: "212M", "1.0G".
     package static func bytes(_ value: Int?) -> String {
         guard let value else { return notProvided }

@@ -133,6 +133,28 @@ struct MessageMoverTests {
         }
     }
 
+    @Test(
+        "a move selects by a field of a JSON body, and its result names a field that no message has",
+        arguments: [
+            ("body.customer.id=2", "1 message moved; 2 excluded by the filter"),
+            ("id=2", "0 messages moved; 3 excluded by the filter; no message has the field id; try body.customer.id=2"),
+        ])
+    func bodyField(filter: String, summary: String) async throws {
+        try await withConnectedBroker { broker in
+            try await broker.declare("old")
+            try await broker.declare("new")
+            let template = PublishTemplate(routingKey: "old")
+            broker.channel.onLoop { channel in
+                for id in 1...3 {
+                    Array(#"{"customer": {"id": \#(id)}}"#.utf8).withUnsafeBytes { channel.publish(template, body: $0) }
+                }
+            }
+            try #require(try await broker.ready("old") == 3)
+            let order = MoveOrder(from: Self.old, to: .queue("new"), selection: try MessageSelection(parsing: filter))
+            #expect(try await broker.move(order).summary(for: order) == summary)
+        }
+    }
+
     @Test("only what matches goes; what was passed over stays")
     func selection() async throws {
         try await withConnectedBroker { broker in

@@ -198,9 +198,10 @@ struct Watch {
     /// Every alarm that has begun, as in ``alarms``, in order.
     private(set) var raised: [String] = []
 
-    init(version: String = "4.3.6", findsCauses: Bool = true, maxWaits: [MaxWait] = []) {
+    init(version: String = "4.3.6", findsCauses: Bool = true, findsQueueUses: Bool = false, maxWaits: [MaxWait] = []) {
         diagnosis = Diagnosis(maxWaits: maxWaits)
         diagnosis.findsCauses = findsCauses
+        diagnosis.findsQueueUses = findsQueueUses
         diagnosis.record(.broker(BrokerProfile(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
     }
 

@@ -42,6 +42,8 @@ struct ScreenFollower: Sendable {
     private func wantedFocus(_ state: ConsoleState) -> Focus {
         var newFocus = focus
         newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
+        let filterText = state.typedFilter?.text ?? state.list.filter
+        newFocus.showsQueueUses = state.panel == .queues && QueuesPanel.needsQueueUses(filter: filterText)
         if state.past.shownTime == nil, state.isSelectionResting {
             // On a broker with many queues, the list has only their message counts. The monitor then reads the full
             // statistics of the rows on the screen.

@@ -43,6 +43,12 @@ package struct Snapshot: Sendable {
     /// Says that the filter could not judge some objects; nil if it could judge all.
     package var undecidedNote: String? { state.list.undecidedNote }
 
+    /// Says for how long the listed queues have had no traffic; nil unless they are all unused.
+    package var unusedNote: String? { QueuesPanel.unusedNote(state.queues) }
+
+    /// Whether ``keepingQueues(matching:)`` needs a snapshot with ``DiagnosisOptions/findsQueueUses`` for this filter.
+    package static func needsQueueUses(filter: String) -> Bool { QueuesPanel.needsQueueUses(filter: filter) }
+
     /// Returns this snapshot of the Queues panel with only the queues that match `filter`, which has the same syntax as
     /// the console's `/` filter.
     ///

@@ -15,7 +15,7 @@ extension Tour.Step {
     /// The step's goal in a few words, for the tour's line on the screen.
     func goal(_ state: ConsoleState) -> String {
         switch self {
-        case .bind: "'audit' drops messages; bind a queue"
+        case .bind: "'activity' drops messages; bind a queue"
         case .purge: "\(Tour.full.name) is growing; purge it"
         case .free: "pay-2 is stuck; close its connection"
         case .sendBack: "browse the dead letters, send them back"

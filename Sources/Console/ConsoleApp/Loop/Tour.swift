@@ -18,7 +18,7 @@ struct Tour: Sendable {
     static let deadLetters = QueueID(vhost: "/", name: "orders.eu.dlq")
 
     /// The exchange whose messages reach no queue, and the queue that should get them.
-    static let unbound = (exchange: ObjectID(vhost: "/", name: "audit"), queue: "audit.tx")
+    static let unbound = (exchange: ObjectID(vhost: "/", name: "activity"), queue: "audit.tx")
 
     /// The maximum time for a change to become visible. It allows for a consumer to reconnect and for the next poll.
     private static let effectTime: Duration = .seconds(4)

@@ -27,7 +27,10 @@ extension ConsoleState {
         guard let run = (action.substitute(self) ?? action).run else { return performCommon(action) }
         // The row stays selected while the user works with it.
         if action.needsSelection { list.keepSelection() }
-        return apply(run(self))
+        let effects = apply(run(self))
+        let asksAboutTarget = action.needsSelection && dialog != nil
+        if asksAboutTarget, let note = panel.type.targetNote(self) { status = .note(note) }
+        return effects
     }
 
     /// Opens a panel, and tells the monitor what to poll for it. `step` says how the move is recorded for going back.

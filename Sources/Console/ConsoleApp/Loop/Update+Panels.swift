@@ -71,6 +71,9 @@ extension ConsoleState {
         case .switchContext(let name, let login): return switchContext(to: name, login: login)
         case .reload(let panel?): updateList(of: panel)
         case .reload(nil): updateRows()
+        case .toggleFoldedRows:
+            list.isUnfolded.toggle()
+            updateList(of: panel)
         case .reset(let panel): resetList(of: panel)
         case .await(let ref, let panel): self[panel].pendingSelection = ref
         case .selectionMoved: selectedAt = now

@@ -9,6 +9,9 @@ package enum ChartUnit {
 
     private var isBytes: Bool { self == .bytes || self == .bytesPerSecond }
     var isRate: Bool { self == .perSecond || self == .bytesPerSecond }
+    /// Whether the scale starts at 0. Only a number of messages is charted by its changes, because a backlog that grows
+    /// slowly matters at any size, while a few megabytes more of memory do not.
+    var startsAtZero: Bool { self != .count }
     /// The smallest change that is shown as a trend: ten messages, or half a message per second.
     private var minChange: Double { isRate ? 0.5 : 10 }
     /// The minimum distance from the bottom to the top of a scale. It keeps a tiny change from filling the whole chart.

@@ -119,7 +119,7 @@ extension Canvas {
         // A braille cell is two dots wide, so each column shows two values.
         let values = values(max(0, area.columns) * 2)
         guard unit.isWorthTrend(values) else { return }
-        LineChart([(values, role)], fromZero: unit.isRate, minRange: unit.minRange)
+        LineChart([(values, role)], fromZero: unit.startsAtZero, minRange: unit.minRange)
             .draw(in: area, on: background, &self)
     }
 }

@@ -120,7 +120,8 @@ package struct Plot {
     /// The chart of all lines for a width. A braille cell is two dots wide, so each column takes two values.
     private func chart(columns: Int) -> LineChart {
         LineChart(
-            lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.isRate, minRange: unit.minRange)
+            lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.startsAtZero,
+            minRange: unit.minRange)
     }
 
     /// The labels for the top and the bottom of a chart's scale. A `+` shows that a spike goes beyond the top.

@@ -96,15 +96,20 @@ package struct Filter<Item>: Sendable {
         return compared[index](item) != nil
     }
 
-    /// How many items fail only because they lack a number that the filter compares. They may or may not match.
+    /// How many items fail only because they lack a number or a flag that the filter compares. They may or may not match.
     /// - Throws: If matching a regular expression takes too much work.
     package func undecidedCount(in items: [Item]) throws -> Int {
         // A missing text, such as the name of a policy, means that there is none.
-        let numericTerms = terms.filter { if case .field(_, _, .number) = $0.test { true } else { false } }
-        guard !numericTerms.isEmpty else { return 0 }
+        let decidingTerms = terms.filter { term in
+            switch term.test {
+            case .field(_, _, .number), .field(_, _, .flag): true
+            default: false
+            }
+        }
+        guard !decidingTerms.isEmpty else { return 0 }
         var budget = Pattern.Budget()
         return try items.count { item in
-            guard numericTerms.contains(where: { !canJudge(item, by: $0) }) else { return false }
+            guard decidingTerms.contains(where: { !canJudge(item, by: $0) }) else { return false }
             return try zip(terms, termTests).allSatisfy { term, test in
                 try !canJudge(item, by: term) || test(item, &budget)
             }

@@ -14,6 +14,8 @@ package final class Listing: Sendable {
     package let firstOrder: ListOrder
     /// The action that creates an object, which an empty list suggests; nil for none.
     package let creating: Action?
+    /// The action that lists the rows that are ``Row/isFoldable``; nil if the list has no such rows.
+    package let unfolding: Action?
     /// A hint that an empty list shows on how to create an object, for a panel that has no action to do so.
     package let emptyHint: String?
     /// The explanation of the selected row.
@@ -57,7 +59,7 @@ package final class Listing: Sendable {
     package init<Item: Sendable & Encodable, Shown: Sendable>(
         _ columns: [Column<Shown>], firstOrder: ListOrder = ListOrder(key: 0),
         drawTable: DrawTable? = nil, arranger: any ListArranger = LocalArranger(),
-        creating: Action? = nil, emptyHint: String? = nil,
+        creating: Action? = nil, unfolding: Action? = nil, emptyHint: String? = nil,
         items: @escaping @Sendable (any PanelContext) -> Sample<Page<Item>>,
         ref: @escaping @Sendable (Item) -> ObjectRef,
         objects: (@Sendable (any PanelContext) -> [ObjectRef])? = nil,
@@ -81,6 +83,7 @@ package final class Listing: Sendable {
         sortKeys = arranger.sortKeys(self.columns)
 
         self.creating = creating
+        self.unfolding = unfolding
         self.emptyHint = emptyHint
         self.words = words
         self.refresh = refresh

@@ -91,8 +91,8 @@ package struct ObjectDetail: Sendable {
     }
 
     /// Adds a section with one line for each binding. Each line links to the object at the given end of its binding.
-    package mutating func add(bindings: [BindingInfo], _ title: String, _ end: BindingInfo.End) {
-        head("\(title) \(bindings.count)")
+    package mutating func add(bindings: [BindingInfo], of total: Int? = nil, _ title: String, _ end: BindingInfo.End) {
+        head("\(title) \(total ?? bindings.count)")
         for binding in bindings { lines.append(.row(binding.line(to: end), .text, binding.link(to: end))) }
     }
 

@@ -33,6 +33,10 @@ package struct ObjectList: Sendable {
     package var filter = ""
     /// Whether only rows that need attention are shown.
     package var problemsOnly = false
+    /// Whether the rows that are ``Row/isFoldable`` are listed.
+    package var isUnfolded = false
+    /// How many rows are left out because they are ``Row/isFoldable``.
+    package private(set) var foldedCount = 0
     /// The order of the rows; nil if they are in the order of the broker.
     package var order: ListOrder?
     /// The object that is open in detail, which need not be listed.
@@ -95,6 +99,7 @@ package struct ObjectList: Sendable {
         } else {
             (rows, undecidedCount, filterError) = listing.passing(loaded, preview ?? filter)
             sortRows(listing, state.monitor)
+            foldRows(if: !isUnfolded && (preview ?? filter).isEmpty && !state.isSnapshot)
             if problemsOnly { keepOnlyProblems() }
             // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user
             // cannot see.
@@ -118,13 +123,24 @@ package struct ObjectList: Sendable {
         rows = rows.map { freshRows[$0.ref] ?? $0 }
     }
 
-    /// Sorts the rows. In the default order, those with ``Row/comesLast`` set are then moved to the end.
+    /// Sorts the rows. In the default order, those that are ``Row/isFoldable`` are then moved to the end.
     private mutating func sortRows(_ listing: Listing, _ monitor: MonitorState) {
         listing.arranger.arrange(&rows, &order, listing, monitor)
         let hasDefaultOrder = order == nil || order == listing.firstOrder
-        if hasDefaultOrder, rows.contains(where: \.comesLast) {
-            rows = rows.filter { !$0.comesLast } + rows.filter(\.comesLast)
+        if hasDefaultOrder, rows.contains(where: \.isFoldable) {
+            rows = rows.filter { !$0.isFoldable } + rows.filter(\.isFoldable)
         }
+    }
+
+    /// Leaves out the foldable rows, unless there are no others. A row stays if it has a problem, or if the user is
+    /// working with it.
+    private mutating func foldRows(if isWanted: Bool) {
+        foldedCount = 0
+        guard isWanted, rows.contains(where: \.isFoldable), !rows.allSatisfy(\.isFoldable) else { return }
+        let refsInUse = [hasUserChosenRow ? selection : nil, pendingSelection]
+        let remainingRows = rows.filter { !$0.isFoldable || $0.isProblem || refsInUse.contains($0.ref) }
+        foldedCount = rows.count - remainingRows.count
+        rows = remainingRows
     }
 
     /// Removes the rows that need no attention. In every sort order, urgent rows come first, led by the critical ones.

@@ -58,6 +58,9 @@ package enum ObjectListView {
         let list = state.list
         var parts = listing.arranger.summary(scope, state)
         if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
+        if list.foldedCount > 0, let action = listing.unfolding {
+            parts.append(("\(state.keyName(of: action)) shows \(list.foldedCount.grouped) \(action.label)", .dim))
+        }
         if list.undecidedCount > 0 { parts.append(("\(list.undecidedCount.grouped) unknown", .warning)) }
         if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }

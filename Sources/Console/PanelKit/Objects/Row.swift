@@ -12,8 +12,8 @@ package struct Row<Item: Sendable>: Sendable {
     package var role: ThemeRole
     /// Whether the row comes first among the problems.
     package var isUrgent: Bool
-    /// Whether the row is listed after all others while the list has its default order.
-    package var comesLast = false
+    /// Whether the row is of so little interest that the list leaves it out until the user asks for it.
+    package var isFoldable = false
 
     package var isProblem: Bool { role == .warning || role == .critical }
 
@@ -37,7 +37,7 @@ extension Row {
     /// The same row without the type of its item, so that one list view can hold the rows of any panel.
     var erased: ObjectRow {
         var row = ObjectRow(ref, item, showsVhost: showsVhost, words: words, role: role, isUrgent: isUrgent)
-        row.comesLast = comesLast
+        row.isFoldable = isFoldable
         return row
     }
 }

@@ -283,7 +283,7 @@ final class QueueFacts {
 
     /// Whether the queue appeared more than a second after the exchanges or the bindings were last read, so that these
     /// lists may lack its routes.
-    private var isNewerThanRouting: Bool {
+    var isNewerThanRouting: Bool {
         let routingReadAt = min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0)
         let wasInFirstList = record.firstSeen == facts.observed.queues.firstListedAt
         return !wasInFirstList && routingReadAt < record.firstSeen - 1

@@ -337,7 +337,7 @@ struct MonitorCore: Sendable {
         store.state.selected = demand.selected
         store.state.hasManyQueues = store.hasManyQueues
         store.state.markRepeatedLists()
-        survey?.evaluate(&store.state, scheduler, at: now)
+        survey?.evaluate(&store.state, scheduler, demand.focus, at: now)
     }
 }
 

@@ -12,6 +12,8 @@ package struct DiagnosisOptions: Sendable {
     /// Whether to poll as fast as is useful, for a short check. Lists are then read as often as they change, and
     /// requests for individual objects are not rate-limited.
     package var isHurried = false
+    /// Whether ``MonitorState/queueUses`` is filled in, even if no screen asks for it.
+    package var findsQueueUses = false
     /// Called with every step of the diagnosis, so that the steps can be recorded.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
@@ -234,7 +236,10 @@ struct Survey: Sendable {
 
     /// Tells the diagnosis what has changed in `state`. Then, if a new reading calls for it or a tick has passed, runs
     /// the diagnosis, stores its results in `state`, and queues the objects that it wants to read next.
-    mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
+    mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, _ focus: Focus, at now: Duration) {
+        let findsQueueUses = options.findsQueueUses || focus.showsQueueUses
+        if findsQueueUses != diagnosis.findsQueueUses { needsEvaluation = true }
+        diagnosis.findsQueueUses = findsQueueUses
         recordClusterChanges(state, at: now)
         recordListChanges(state, scheduler, at: now)
         let nextTick = evaluatedAt.rounded(.down, to: tick) + tick
@@ -246,6 +251,7 @@ struct Survey: Sendable {
         options.observer?(.evaluate(at: now / .seconds(1)))
         diagnosis.evaluate(at: now / .seconds(1))
         state.problems = diagnosis.log
+        state.queueUses = diagnosis.queueUses
         state.aftermath = aftermath.evaluate(state, at: now / .seconds(1))
         objects.replaceWaiting(by: diagnosis.requests, at: now)
     }

@@ -99,7 +99,7 @@ struct DemoFlow: Sendable {
         ("orders", "*.eu.#", "orders.eu"), ("orders", "*.us.#", "orders.us"), ("orders.dlx", "", "orders.eu.dlq"),
     ]
     /// A service that publishes without confirms to an exchange without bindings.
-    static let unroutable = (service: DemoService("audit-log", node: 1), exchange: "audit", perSecond: 12.0)
+    static let unroutable = (service: DemoService("activity-log", node: 1), exchange: "activity", perSecond: 12.0)
 }
 
 /// A client of the demo, with a connection of its own.

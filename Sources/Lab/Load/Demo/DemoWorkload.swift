@@ -8,7 +8,7 @@ package import WarrenManagementModel
 /// cluster.
 ///
 /// The shop has four problems, and the user can repair each. Invoices overflow because their consumer is slow. Payments
-/// are stuck because their consumer never acknowledges. Some of the first orders are dead-lettered. An audit log goes
+/// are stuck because their consumer never acknowledges. Some of the first orders are dead-lettered. An activity log goes
 /// to an exchange without bindings. Each service has its own connection; if its node or link fails, the service
 /// reconnects to its node or the next one.
 ///

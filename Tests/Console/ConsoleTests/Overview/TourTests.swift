@@ -48,7 +48,7 @@ private struct Tourist {
         }
         monitor.queues.value = Page(whole: [payments] + others)
         monitor.exchanges = Sample(
-            value: Page(whole: ["amq.direct", "audit", "orders"].map { ExchangeInfo(vhost: "/", name: $0) }),
+            value: Page(whole: ["activity", "amq.direct", "orders"].map { ExchangeInfo(vhost: "/", name: $0) }),
             sampledAt: monitor.time)
         monitor.faults.value = FailoverFixture.faults(isCrashed: isCrashed)
         monitor.takeNodeStates()

@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
@@ -7,6 +8,8 @@ import WarrenTerminal
 @testable import WarrenConsoleApp
 @testable import WarrenConsoleKit
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
 
 /// An ordinary installation: 12 services in 3 virtual hosts, each with a work queue, a dead-letter queue and three retry queues.
 private enum Company {
@@ -108,6 +111,50 @@ struct OrdinaryInstallationTests {
         var state = try Company.console(usual, .queues)
         _ = state.press(["Z"])
         #expect(state.list.rows.map(\.ref.id.name).sorted() == Company.services.sorted())
+    }
+
+    @Test("the overview has a row for each service, and no empty queue comes before a backlog or dead letters")
+    func overview() throws {
+        let rows = try Company.console(usual, .overview)[OverviewPanel.self].dashboard.queues
+        #expect(rows.map(\.id.name).sorted() == Company.services.sorted())
+        let waiting = rows.map { ($0.queue.messagesReady ?? 0) + ($0.family?.deadLetters.totalReady ?? 0) }
+        #expect(waiting == [44_800, 1_780, 59, 59, 59] + Array(repeating: 0, count: 7))
+    }
+
+    @Test("a key on a folded row says which queue it acts on", arguments: [PanelID.overview, .queues])
+    func foldedRow(panel: PanelID) throws {
+        var state = try Company.console(usual, panel)
+        _ = state.press(panel == .queues ? ["Z", "p"] : ["p"])
+        #expect(state.shows("This applies only to billing.invoice-generation, not to the 4 queues folded into its row"))
+    }
+
+    @Test("unused=true asks the monitor for the unused queues, lists them, and says for how long they were watched")
+    func unused() throws {
+        var state = try Company.console(usual, .queues)
+        let effects = state.enter(text: "/unused=true") + state.press([.enter])
+        #expect(effects.contains { if case .monitor(.focus(let focus)) = $0 { focus.showsQueueUses } else { false } })
+        #expect(state.list.rows.isEmpty && state.shows("60 unknown"))
+        var monitor = state.monitor
+        for row in state.list.loaded { monitor.queueUses[row.ref.id] = .used }
+        monitor.queueUses[QueueID(vhost: "billing-prod", name: "billing.payment-capture.dlq")] = .unused(for: 600)
+        _ = state.update(.monitor(monitor), at: state.now)
+        #expect(state.list.rows.count == 1 && state.shows("no traffic in the 10m that Warren can see"))
+    }
+
+    @Test("the unused built-in exchanges are folded until a key or a filter asks for them")
+    func exchanges() throws {
+        var state = try Company.console(usual, .exchanges)
+        var monitor = state.monitor
+        let exchanges = ["", "amq.direct", "amq.topic", "shop"].map { ExchangeInfo(vhost: "/", name: $0) }
+        monitor.exchanges = Sample(value: Page(whole: exchanges), sampledAt: monitor.time)
+        let binding = BindingInfo(vhost: "/", source: "amq.topic", destination: "sensors", routingKey: "room.*")
+        monitor.wiring = Sample(value: Wiring(bindings: [binding], consumers: []), sampledAt: monitor.time)
+        _ = state.update(.monitor(monitor), at: state.now)
+        #expect(state.list.rows.map(\.ref.id.name) == ["amq.topic", "shop"] && state.shows("U shows 2 built-ins"))
+        #expect(state.shows("→ queue sensors  key room.*"))
+        var filtered = state
+        _ = filtered.enter(text: "/amq") + state.press(["U"])
+        #expect(filtered.list.rows.count == 2 && state.list.rows.count == 4)
     }
 
     @Test(

@@ -151,6 +151,13 @@ func colourBlindSafe(sight: ColourVision) throws {
     }
 }
 
+@Test("in every theme with hues, what comes in and what goes out look clearly different")
+func inAndOut() throws {
+    for theme in try ThemeLibrary.builtIn() where !["terminal", "mono"].contains(theme.name) {
+        #expect(ColourVision.normal.difference(theme[.publish].foreground, theme[.deliver].foreground) >= 45)
+    }
+}
+
 @Test("no letters vanish where a terminal has fewer colours", arguments: ColorDepth.allCases)
 func fewerColours(depth: ColorDepth) throws {
     for theme in try ThemeLibrary.builtIn() {

@@ -9,6 +9,8 @@ struct ColourVision: CustomStringConvertible, Sendable {
     let description: String
     private let matrix: [[Double]]
 
+    static let normal = ColourVision(description: "normal vision", matrix: [[1, 0, 0], [0, 1, 0], [0, 0, 1]])
+
     static let all = [
         ColourVision(
             description: "protanopia",

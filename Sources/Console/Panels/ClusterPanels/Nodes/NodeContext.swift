@@ -70,6 +70,9 @@ package struct NodeContext: Hashable, Sendable {
     /// Whether a node's state is known only from another node's report.
     func isHearsay(_ node: String) -> Bool { nodes[node]?.seenFrom != nil }
 
+    /// Whether any loaded queue has mirrors, as none has on RabbitMQ 4.
+    var hasMirroredQueues: Bool { queues?.contains { $0.mirrors?.isEmpty == false } == true }
+
     /// Counts the queues that a node leads, follows or mirrors; nil if no queues are loaded.
     package func roles(of node: String) -> Roles? {
         guard let queues else { return nil }

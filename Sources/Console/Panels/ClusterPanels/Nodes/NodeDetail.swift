@@ -26,7 +26,9 @@ extension ObjectDetail {
         let scope = context.countsAllQueues ? "" : " of those loaded"
         add("leads queues", roles.map { $0.leaders.grouped + scope })
         add("follows queues", roles.map { $0.followers.grouped + scope })
-        add("mirrors", roles.map { "\($0.mirrors.grouped), \($0.inSync.grouped) in sync\(scope)" })
+        if context.hasMirroredQueues {
+            add("mirrors", roles.map { "\($0.mirrors.grouped), \($0.inSync.grouped) in sync\(scope)" })
+        }
         add(
             "replication lag",
             context.lag(of: node.name).map { $0 == 1 ? "1 entry" : "\($0.grouped) entries" })

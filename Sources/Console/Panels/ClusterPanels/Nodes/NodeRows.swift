@@ -74,7 +74,8 @@ package enum NodeRows {
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
             .written { $0.queueCountText($0.roles?.followers) }.id("followers"),
         .count("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync", \.roles?.mirrors)
-            .written { $0.mirrorsBehind ?? $0.queueCountText($0.roles?.mirrors) }
+            .written { $0.context.hasMirroredQueues ? $0.mirrorsBehind ?? $0.queueCountText($0.roles?.mirrors) : "" }
+            .hiddenIfEmpty
             .styled(.warning) { $0.mirrorsBehind != nil }.id("mirrors"),
         .count("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet") {
             $0.context.lag(of: $0.info.name)

@@ -25,7 +25,7 @@ struct Dashboard: Sendable {
         let rate: Double?
     }
 
-    /// The queues, sorted by the severity of their problems, then by traffic, then by ready messages, all descending.
+    /// The queues, with their retry and dead-letter queues folded in, and the most important first.
     private(set) var queues: [QueueRow] = [] {
         didSet {
             queueTargets = queues.map { .queue($0.id) }
@@ -33,6 +33,8 @@ struct Dashboard: Sendable {
             longestName = inUse.widest(\.id.name)
         }
     }
+    /// How many queues are folded into the rows of ``queues``.
+    private(set) var foldedCount = 0
     private(set) var queueTargets: [ObjectRef] = []
     /// The names of the highest-ranked queues. A name is truncated so that it stays distinct from these.
     var queueNames: [String] { queues.prefix(Self.maxNeighbours).map(\.id.name) }
@@ -53,23 +55,33 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    /// Builds the rows from the monitor's data. The `selected` queue is listed even if it is a retry queue, so that the
-    /// selection cannot jump to another queue just before a key press.
-    init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
+    /// Builds the rows from the monitor's data. The `selected` queue always has a row of its own, so that the selection
+    /// cannot jump to another queue just before a key press.
+    init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, _ context: QueueContext) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
-        let listedRows = rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue }
-        addQueues(listedRows)
-        addUnacked(listedRows)
+        func isListed(_ row: QueueRow) -> Bool { row.isProblem || row.id == selected || !row.isRetryQueue }
+        let foldedRows = QueueFamily.fold(rows, except: selected, context)
+        foldedCount = rows.count - foldedRows.count
+        addQueues(foldedRows.filter(isListed))
+        addUnacked(rows.filter(isListed))
         addClients(monitor)
-        addRoutes(monitor, rows, problems)
+        addRoutes(monitor, rows, context.problems)
     }
 
-    /// Fills ``queues``: the most urgent first, then the busiest, then the fullest.
+    /// Fills ``queues``. Those in which messages wait come first, so that an empty queue never pushes a backlog out of
+    /// the box. Then the most urgent come first, then the busiest, then the fullest.
     private mutating func addQueues(_ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
             // Leave out the points for which no rates were requested, or they would count as no traffic.
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
-            return [row.urgency, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
+            let hasDeadLetters = (row.family?.deadLetters.totalReady ?? 0) > 0
+            // A queue that is down has no counts, and may hold any number of messages.
+            let isTroubledAndNotEmpty = row.isProblem && row.queue.messages != 0
+            let holdsMessages = row.hasBacklog || hasDeadLetters || isTroubledAndNotEmpty
+            return [
+                holdsMessages ? 1 : 0, row.urgency, row.hasBacklog ? 1 : 0, Self.magnitude(traffic),
+                Self.magnitude(row.queue.messagesReady.map(Double.init)),
+            ]
         }
     }
 
@@ -225,9 +237,17 @@ struct Dashboard: Sendable {
 extension QueueRow {
     /// 0 without a problem, and up to 3 for a critical one.
     fileprivate var urgency: Int {
-        if severity == .critical { return 3 }
+        if severityWithFamily == .critical { return 3 }
         if isStalled || overflows { return 2 }
-        return isProblem ? 1 : 0
+        return severityWithFamily > .info ? 1 : 0
+    }
+
+    /// Whether messages wait in the queue. A few that only the latest sample shows are just passing through, and would
+    /// shuffle the rows. A stream keeps its messages after they are read.
+    fileprivate var hasBacklog: Bool {
+        guard let ready = queue.messagesReady, ready > 0, queue.type != .stream else { return false }
+        let maxPassingMessages = 10
+        return ready > maxPassingMessages || points.suffix(2).allSatisfy { $0.ready != 0 }
     }
 
     /// How many deliveries its consumers may hold together; nil if that is unknown or unlimited.

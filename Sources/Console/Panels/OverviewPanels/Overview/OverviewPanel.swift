@@ -18,6 +18,7 @@ package struct OverviewPanel: BackgroundPanel {
     ]
     package static let legend: [(part: String, meaning: String)] = [
         ("Exchanges", "no broker reports a rate per binding, so each queue shows all that it receives"),
+        ("Queues", "DEAD and RETRY count the messages in a queue's dead-letter and retry queues, which have no row"),
         ("Trends", "each has its own scale, and is drawn only after a change of ten messages or more"),
         ("Charts", "a + at the top of a scale means that an earlier spike went beyond it"),
         ("Unacked", "deliveries that consumers hold, their prefetch limit, and the time since the last ack"),
@@ -109,7 +110,7 @@ package struct OverviewPanel: BackgroundPanel {
         let rows = state.loadedQueues
         dashboard = Dashboard(
             state.monitor, queues: rows + placeholderRows(among: rows, state), selected: chosenRows[.queues]?.id,
-            problems: state.problems)
+            QueueContext(state))
         if state.dialog?.freezesRows == true { dashboard.keepOrder(of: previousDashboard) }
     }
 
@@ -164,6 +165,12 @@ package struct OverviewPanel: BackgroundPanel {
     package static func selection(_ state: any PanelContext) -> ObjectRef? { selection(in: focus(state), state) }
 
     package static func target(_ state: any PanelContext) -> ObjectRef? { selection(state).flatMap(state.object) }
+
+    package static func targetNote(_ state: any PanelContext) -> String? {
+        guard focus(state) == .queues, let id = selection(state)?.id else { return nil }
+        let row = state[Self.self].dashboard.queues.first { $0.id == id }
+        return row?.foldNote(unfoldingKey: state.keyName(opening: .queues))
+    }
 
     /// Refuses one of the ``rowActions`` if the selected object is of the wrong kind. Closing connections is also
     /// allowed for a problem that clients cause.

@@ -11,13 +11,11 @@ enum ExchangeRows {
             .keptWhole,
         .text("TYPE", 8, 0, "how it routes: direct, fanout, topic, headers, or a plugin's type", \.type)
             .field("type", "direct, fanout, topic, headers …"),
-        .text("FEAT", 6, 3, "D durable, A auto-delete, I internal, AE alternate exchange, + other arguments", features)
-            .spelled { exchange in flags(exchange).map { $0.isSet ? $0.word : nil } }.id("features"),
         .text(
             "ALTERNATE", 16, 4, "the alternate exchange: gets the messages that match no binding", \.alternateExchange
         )
         .field("alternate", "the exchange that gets unroutable messages").written { $0.alternateExchange ?? "" }
-        .styled(.dim),
+        .styled(.dim).hiddenIfEmpty,
         .number("IN/s", 6, 1, "messages published to it per second", \.publishIn?.rate)
             .field("in", "messages published into it per second").styled(.dim, if: isUnused),
         .number("OUT/s", 6, 2, "messages routed per second, counted once for each queue") {
@@ -25,17 +23,21 @@ enum ExchangeRows {
         }.styled(.dim, if: isUnused).id("out"),
         .field("out", "messages routed per second", number: \.publishOut?.rate),
         .count("IN", 6, 5, "messages published to it so far", \.publishIn?.value).id("published"),
-        .text("POLICY", 10, 6, "the policy that applies", \.policy).field("policy").written { $0.policy ?? "" },
+        .text("POLICY", 10, 6, "the policy that applies", \.policy).field("policy").written { $0.policy ?? "" }
+            .hiddenIfEmpty,
         .field("durable", "whether it survives a restart", flag: \.durable),
         .field("auto-delete", "whether it is deleted when its last binding is removed", flag: \.autoDelete),
         .field("internal", "whether only exchanges publish to it", flag: \.internal),
     ]
 
-    static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
+    static func row(_ exchange: ExchangeInfo, _ monitor: MonitorState) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
-        var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(routingDescription(exchange))")
-        // Every vhost has the same built-in exchanges, which would otherwise fill a list of several vhosts.
-        row.comesLast = showsVhost && exchange.id.isBuiltInExchange
+        let words = "\(ref.name): \(routingDescription(exchange))"
+        var row = Row(ref, exchange, showsVhost: monitor.showsVhost, words: words)
+        // Every vhost has the same built-in exchanges, which would otherwise fill the list.
+        let hasBindings = monitor.wiring.value?.bindings(from: exchange.id)?.isEmpty == false
+        let hasHadMessages = (exchange.publishIn?.value ?? 0) > 0
+        row.isFoldable = exchange.id.isBuiltInExchange && !hasBindings && !hasHadMessages
         return row
     }
 
@@ -60,18 +62,6 @@ enum ExchangeRows {
         return "routes \(routingRule)\(alternateNote)."
     }
 
-    /// Each feature that the FEAT column can show: whether the exchange has it, its abbreviation and its full name.
-    private static func flags(_ exchange: ExchangeInfo) -> [(isSet: Bool, letters: String, word: String)] {
-        [
-            (exchange.durable == true, "D", "durable"), (exchange.autoDelete == true, "A", "auto-delete"),
-            (exchange.internal == true, "I", "internal"), (exchange.alternateExchange != nil, "AE", "alternate"),
-            (exchange.arguments.contains { $0.key != "alternate-exchange" }, "+", "arguments"),
-        ]
-    }
-
-    private static func features(_ exchange: ExchangeInfo) -> String {
-        flags(exchange).filter(\.isSet).map(\.letters).joined(separator: " ")
-    }
 }
 
 extension ObjectDetail {

@@ -1,4 +1,4 @@
-import WarrenConsoleKit
+package import WarrenConsoleKit
 import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
@@ -8,17 +8,21 @@ import WarrenTopology
 /// Every exchange, and the tree of their bindings.
 package struct ExchangesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Exchanges", key: "3", summary: "every exchange")
-    package static let polls: Set<Resource> = [.exchanges]
+    package static let polls: Set<Resource> = [.exchanges, .wiring]
     package static let actions = PanelActions(
-        both: [.tree, .testRoute, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
+        both: [.tree, .testRoute, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange, .unfoldBuiltIns],
+        detail: [.unbind])
 
     package static let listing = Listing(
-        ExchangeRows.columns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
+        ExchangeRows.columns, unfolding: .unfoldBuiltIns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
         unlisted: { .exchange($0) },
-        rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
+        rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, state.monitor) } })
 
     /// How many recently published bodies the publish form remembers.
     private static let maxRememberedBodies = 10
+
+    /// No preview has room for more bindings than this.
+    private static let maxPreviewedBindings = 200
 
     /// The topology that the open route tester uses; nil until it has arrived.
     var topology: (vhost: String, result: Result<VhostTopology, EndpointError>)?
@@ -47,6 +51,20 @@ package struct ExchangesPanel: ListPanel {
                 treeFrom: ref.root, exchanges, fetched.outgoing, queues: state.monitor.queues.value?.items ?? [])
         }
         return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, fetched) }
+    }
+
+    /// Previews an exchange with its bindings first. They come from the list of all bindings, so that moving the
+    /// selection costs the broker nothing.
+    package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
+        var preview = ObjectDetail()
+        let isDefaultExchange = ref.id.name.isEmpty
+        if !isDefaultExchange, let bindings = state.monitor.wiring.value?.bindings(from: ref.id) {
+            preview.add(
+                bindings: Array(bindings.prefix(maxPreviewedBindings)), of: bindings.count, "BINDINGS", .destination)
+            preview.head("SETTINGS")
+        }
+        preview.lines += detail(ref, state)?.lines ?? []
+        return Preview(detail: preview, charts: charts(ref, state.monitor))
     }
 
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
@@ -79,4 +97,11 @@ extension ObjectRef {
 
     /// The exchange at which the tree starts; nil for the tree of all exchanges.
     fileprivate var root: ObjectID? { id.vhost.isEmpty ? nil : id }
+}
+
+extension Action {
+    static let unfoldBuiltIns = Action(
+        name: "built-ins", defaultKeys: ["U"], label: "built-ins",
+        description: "list the unused built-in exchanges too, or fold them again", group: .list, footerRank: 6,
+        run: { _ in [.toggleFoldedRows] })
 }

@@ -44,11 +44,11 @@ extension Action {
 
     static let groupBy = Action(
         name: "group-by", defaultKeys: ["Z", .function(5)], label: "group by",
-        description: "group by cause, reason, origin, key or a header",
+        description: "group by cause, key, a property, a header or a field of the body",
         group: .list, needsSelection: true,
         run: { state in
             guard let log = state.feed?.log else { return [] }
-            let groupings = Grouping.all(for: log.rows.lazy.map(\.message))
+            let groupings = Grouping.all(for: log.rows)
             let menu = ChoiceMenu(
                 title: "Group by", verb: "group", key: "Z", choices: groupings.map { (" ", $0.title) },
                 cursor: groupings.firstIndex(of: log.grouping) ?? 0

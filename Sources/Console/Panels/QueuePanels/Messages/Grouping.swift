@@ -9,19 +9,26 @@ package enum Grouping: Hashable, Sendable {
     /// Groups by the result of ``ReadMessage/value(named:)``.
     case value(String)
 
-    /// The maximum number of header names that are offered as groupings.
-    private static let maxHeaderNames = 200
+    /// The maximum number of headers that are offered as groupings, and of fields of the body.
+    private static let maxNames = 200
 
     /// The groupings to offer for the given messages: by cause, by each built-in value such as the routing key, and by
-    /// each header that occurs. A header whose name is also that of a built-in value gets the prefix "header.".
-    package static func all(for messages: some Sequence<ReadMessage>) -> [Grouping] {
-        let headerNames = messages.flatMap { $0.properties.headers?.pairs.map(\.name) ?? [] }
-        // `x-death` is a whole list of deaths. The built-in values "reason" and "origin" are offered in its place.
-        let headers = Set(headerNames).subtracting(["x-death"])
-        let names = headers.sorted().prefix(maxHeaderNames).map {
-            ReadMessage.ownNames.contains($0) ? "header." + $0 : $0
+    /// each property, field of a JSON body and header that occurs. A header whose name is also that of a built-in value
+    /// gets the prefix "header.".
+    package static func all(for entries: [MessageLog.Entry]) -> [Grouping] {
+        func offered(_ namesOf: (MessageLog.Entry) -> [String]) -> [String] {
+            var names: Set<String> = []
+            for entry in entries where names.count < maxNames { names.formUnion(namesOf(entry)) }
+            return Array(names.sorted().prefix(maxNames))
         }
-        return [.cause] + (ReadMessage.ownNames + names).map(Grouping.value)
+        let properties = offered { $0.message.propertyFields.map(\.name) }
+        let bodyFields = offered { $0.bodyFields.map(\.name) }
+        // `x-death` is a whole list of deaths. The built-in values "reason" and "origin" are offered in its place.
+        let headerNames = offered { $0.message.properties.headers?.pairs.map(\.name) ?? [] }.filter { $0 != "x-death" }
+        let headers = headerNames.map { ReadMessage.ownNames.contains($0) ? "header." + $0 : $0 }
+        // A header hides a property of the same name.
+        let names = ReadMessage.ownNames + properties.filter { !headers.contains($0) } + bodyFields + headers
+        return [.cause] + names.map(Grouping.value)
     }
 
     package var title: String { if case .value(let name) = self { name } else { "cause" } }

@@ -75,6 +75,9 @@ package struct MessageFeed: Sendable {
     /// Whether the console holds unacked messages from a queue, or is about to.
     package var isHolding: Bool { isQueue && isActive }
 
+    /// The fields of the filter that no message has. The log of a file holds only the messages that have matched.
+    var missingFields: MissingFields { search?.missingFields ?? log.missingFields }
+
     /// Whether the queue has more messages than were read.
     var hasUnread: Bool { isHolding && hold?.isReading == false && (hold?.waiting ?? 0) > 0 }
 
@@ -131,7 +134,9 @@ extension MessageFeed {
         } else if tail?.wasFull == true {
             parts.append(("queue was full: messages may be skipped", .warning))
         }
-        if !log.filter.text.isEmpty {
+        if let complaint = missingFields.complaint {
+            parts.append((complaint, .warning))
+        } else if !log.filter.isEmpty {
             parts.append(("\(log.rows.count.grouped) match /\(log.filter.text)", .key))
         }
         if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) waiting", .warning)) }
@@ -161,6 +166,9 @@ extension MessageFeed {
 
     /// Explains the state of the reading, and which key to press next. `key` returns the name of an action's key.
     package func words(key: (Action) -> String) -> RowDescription {
+        if let correction = missingFields.correction {
+            return RowDescription(text: "The bodies have a field of that name: /\(correction)", role: .warning)
+        }
         let restartHint =
             isQueue
             ? "\(key(.readAgain)) reads them again."

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenConsoleKit
 import WarrenMessagesModel
 import WarrenPanelKit
@@ -33,7 +34,11 @@ struct MessageFilterPrompt: PanelDialog {
             return [.dialog(nil)] + state.filterMessages(filter, after: originalFilter)
         default:
             var prompt = self
-            prompt.field.handle(key)
+            if key == .tab, let correction = state.feed?.log.missingFields.correction {
+                prompt.field = TextField(text: correction)
+            } else {
+                prompt.field.handle(key)
+            }
             // While the text is not a valid filter, the list keeps the last valid one.
             guard let filter = try? prompt.parsedFilter.get() else { return [.dialog(prompt)] }
             return [.dialog(prompt), show(filter)]
@@ -47,14 +52,21 @@ struct MessageFilterPrompt: PanelDialog {
 
     mutating func paste(_ line: String) { field.insert(line) }
 
-    /// Draws the prompt in the last row. Above it goes the filter's error, or else a hint on the syntax.
+    /// The filter's error, or the field that it probably means, or else a hint on the syntax.
+    private func help(_ state: any PanelContext) -> Phrase {
+        if case .failure(let problem) = parsedFilter { return (problem.text, .critical) }
+        let missingFields = state.feed?.log.missingFields
+        guard let complaint = missingFields?.complaint, let correction = missingFields?.correction else {
+            return (MessageSelection.hint, .dim)
+        }
+        return ("\(complaint.capitalizedFirst), but the bodies do. Tab changes the filter to \(correction)", .warning)
+    }
+
+    /// Draws the prompt in the last row, and the help above it.
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let promptRow = canvas.size.rows - 1
         canvas.putPrompt("/", field, row: promptRow)
-        let help: Phrase =
-            if case .failure(let problem) = parsedFilter { (problem.text, .critical) } else {
-                (MessageSelection.hint, .dim)
-            }
+        let help = help(state)
         let margin = 1
         let lines = TextWidth.wrap(help.text, canvas.size.columns - 2 * margin, limit: 3)
         for (row, line) in zip((promptRow - lines.count)..., lines) {

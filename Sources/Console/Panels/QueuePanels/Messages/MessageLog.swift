@@ -6,11 +6,28 @@ package struct MessageLog: Sendable {
     package struct Entry: Sendable {
         package let number: Int
         package let message: ReadMessage
-        /// `message.task` and `message.failure` are cached here, because they may have to decode a JSON body, which is
-        /// too slow to do for each frame.
+        /// These values of the message are cached, because decoding its headers or its JSON body for each frame would
+        /// be too slow.
         package let task: String?
         package let failure: MessageFailure?
+        let since: Int?
+        /// The first fields of a JSON body, which the list can show as columns.
+        let bodyFields: [BodyField]
         package fileprivate(set) var group: String
+
+        /// The limits for ``bodyFields``, which keep a fast tail of large messages cheap.
+        private static let maxBodyFields = 16
+        private static let maxScannedBytes = 2_048
+
+        fileprivate init(number: Int, _ message: ReadMessage, group: String) {
+            self.number = number
+            self.message = message
+            self.group = group
+            task = message.task
+            failure = message.failure
+            since = message.since
+            bodyFields = Array(message.bodyFields(within: Self.maxScannedBytes).prefix(Self.maxBodyFields))
+        }
     }
 
     /// The listed messages that share a label.
@@ -35,12 +52,16 @@ package struct MessageLog: Sendable {
     private var hiddenEntries: [Entry] = []
     /// The groups of the listed messages, largest first.
     private(set) var groups: [Group] = []
+    /// What the listed messages share, and in what they differ.
+    private(set) var comparison = MessageComparison([])
     package private(set) var grouping = Grouping.cause
     /// Roughly how much memory the kept messages take.
     private var keptBytes = 0
     /// Whether old messages are discarded to stay within ``maxMessages`` and ``maxBytes``.
     private let forgetsOldest: Bool
     package private(set) var filter: MessageSelection
+    /// The fields of the ``filter`` that no message has had.
+    private(set) var missingFields: MissingFields
     /// The number of messages received, including those that have since been discarded.
     package private(set) var receivedCount = 0
     /// The index of the selected row.
@@ -56,6 +77,7 @@ package struct MessageLog: Sendable {
         self.followsNewest = followsNewest
         self.forgetsOldest = forgetsOldest
         self.filter = filter
+        missingFields = MissingFields(of: filter)
     }
 
     package var selected: Entry? { rows.indices.contains(cursor) ? rows[cursor] : nil }
@@ -81,9 +103,8 @@ package struct MessageLog: Sendable {
     /// and then listed ones above the selection.
     package mutating func append(_ messages: [ReadMessage]) {
         for message in messages {
-            let entry = Entry(
-                number: receivedCount, message: message, task: message.task, failure: message.failure,
-                group: grouping.label(of: message))
+            let entry = Entry(number: receivedCount, message, group: grouping.label(of: message))
+            missingFields.look(at: message)
             receivedCount += 1
             keptBytes += message.weight
             if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
@@ -95,7 +116,7 @@ package struct MessageLog: Sendable {
         rows.removeFirst(listedExcessCount)
         cursor -= listedExcessCount
         top = max(0, top - listedExcessCount)
-        updateGroupsAndMarks()
+        rowsDidChange()
     }
 
     /// Returns how many of the first `entries` the caller must remove to stay within the limits, and subtracts their
@@ -112,8 +133,8 @@ package struct MessageLog: Sendable {
         return count
     }
 
-    /// Counts the groups, and drops the marks of messages that are not listed.
-    private mutating func updateGroupsAndMarks() {
+    /// Counts the groups, compares the messages, and drops the marks of messages that are not listed.
+    private mutating func rowsDidChange() {
         var groupsByLabel: [String: Group] = [:]
         for (row, entry) in rows.enumerated() {
             groupsByLabel[entry.group, default: Group(label: entry.group, first: row)].count += 1
@@ -122,6 +143,8 @@ package struct MessageLog: Sendable {
             if one.count != other.count { return one.count > other.count }
             return one.first < other.first
         }
+        // A single match is compared with the messages that the filter hides, so that the columns stay as they were.
+        comparison = MessageComparison(rows.count > 1 ? rows : rows + hiddenEntries)
         if !marks.isEmpty { marks.formIntersection(rows.map(\.number)) }
     }
 
@@ -157,6 +180,7 @@ package struct MessageLog: Sendable {
     /// Sets the filter and, if `marks` is given, the marks. Messages that the filter hides lose their marks.
     package mutating func setFilter(_ filter: MessageSelection, marks: Set<Int>? = nil) {
         self.filter = filter
+        missingFields = MissingFields(of: filter, in: all.lazy.map(\.message))
         if let marks { self.marks = marks }
         rearrange { $0 }
     }
@@ -190,6 +214,6 @@ package struct MessageLog: Sendable {
         }
         let lastRow = max(0, rows.count - 1)
         cursor = followsNewest ? lastRow : rows.firstIndex { $0.number >= selectedNumber } ?? lastRow
-        updateGroupsAndMarks()
+        rowsDidChange()
     }
 }

@@ -8,8 +8,11 @@ import WarrenTerminal
 
 /// The boxes of the Messages panel.
 struct MessagesLayout {
-    /// The box of the list. It contains the counts, the column headings, the rows, and an explanation of the state.
+    /// The box of the list. It contains the counts, what the messages share, the column headings, the rows, and an
+    /// explanation of the state.
     let box: Rect
+    /// The area under the counts, for the sentence about what all messages share.
+    let shared: Rect
     /// The screen rows that list the messages.
     let rows: Range<Int>
     /// The area under the rows, for a sentence that says how reading the messages is going.
@@ -28,8 +31,11 @@ struct MessagesLayout {
     /// If the list has fewer rows than this, no groups are shown.
     private static let minRowsForGroups = 12
 
+    /// A box with this many rows inside has room for a second line about what the messages share.
+    private static let minRowsForLongSentence = 14
+
     /// Divides the panel between the list and the preview, and then the list's part between messages and groups.
-    init(_ size: Size, groups groupCount: Int) {
+    init(_ size: Size, groups groupCount: Int, hasSharedValues: Bool = false) {
         let whole = Rect(size)
         page = (0..<size.rows).dropFirst().dropLast()
         let listArea: Rect
@@ -46,8 +52,11 @@ struct MessagesLayout {
         let groupBoxRows = groupRows > 0 ? groupRows + 2 : 0
         box = listArea.top(listArea.rows - groupBoxRows)
         groups = groupRows > 0 ? listArea.below(box.rows) : nil
-        // The first two rows in the box hold the counts and the column headings.
-        let list = TitledBox.inside(box).below(2)
+        let underCounts = TitledBox.inside(box).below(1)
+        let sentenceRows = TitledBox.inside(box).rows >= Self.minRowsForLongSentence ? 2 : 1
+        shared = underCounts.top(hasSharedValues ? sentenceRows : 0)
+        let headingRows = 1
+        let list = underCounts.below(shared.rows + headingRows)
         let explanationRows = list.rows >= 8 ? 2 : 1
         let rowCount = max(0, list.rows - explanationRows)
         rows = list.row..<list.row + rowCount
@@ -69,7 +78,14 @@ struct MessagesLayout {
 }
 
 extension PanelContext {
-    var messagesLayout: MessagesLayout { MessagesLayout(panelSize, groups: feed?.log.groups.count ?? 0) }
+    var messagesLayout: MessagesLayout { MessagesLayout(panelSize, for: feed?.log) }
+}
+
+extension MessagesLayout {
+    fileprivate init(_ size: Size, for log: MessageLog?) {
+        let hasSharedValues = log?.rows.isEmpty == false && log?.comparison.hasSentence == true
+        self.init(size, groups: log?.groups.count ?? 0, hasSharedValues: hasSharedValues)
+    }
 }
 
 /// Draws the list of messages, their groups and a preview of the selected message. An open message replaces all three.
@@ -78,7 +94,7 @@ enum MessagesPanelView {
         guard let feed = state.feed else {
             return drawPlaceholder(state, &canvas)
         }
-        let layout = MessagesLayout(canvas.size, groups: feed.log.groups.count)
+        let layout = MessagesLayout(canvas.size, for: feed.log)
         if let top = feed.openMessageTopLine, let page = feed.page {
             return drawOpenMessage(page, from: top, feed, layout, state, &canvas)
         }
@@ -183,8 +199,11 @@ enum MessagesPanelView {
             guard freeWidth >= min(TextWidth.of(text), minTruncatedWidth) else { continue }
             pen += canvas.put(TextWidth.cutEnd(text, freeWidth), role, column: pen, row: inside.row) + gap
         }
-        // The table starts under the counts, reaches from border to border, and has one more row for its headings.
-        let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
+        RowDescription(text: feed.log.comparison.sentence(at: timeOfAges(feed, state)), role: .text)
+            .draw(in: layout.shared, &canvas)
+        // The table reaches from border to border, and has one more row for its headings.
+        let table = Rect(
+            column: 1, row: layout.shared.endRow, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
         canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
         let areaBelowHeadings = inside.below(2)
         // If the list is empty, the explanation uses its rows, so that a long error fits.
@@ -193,81 +212,92 @@ enum MessagesPanelView {
         explanation.draw(in: explanationArea, &canvas)
     }
 
-    private typealias ListColumn = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
+    private struct ListColumn {
+        let head: String
+        var isFigure = false
+        var role = ThemeRole.text
+        var isOfBody = false
+        let text: (MessageLog.Entry) -> String
+    }
 
-    /// The columns before the body; the last ones are dropped first if there is no room.
-    private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [ListColumn] {
-        func textColumn(_ head: String, _ text: @escaping (MessageLog.Entry) -> String) -> ListColumn {
-            (head: head, isFigure: false, role: .text, text: text)
-        }
-        func figureColumn(_ head: String, _ text: @escaping (MessageLog.Entry) -> String) -> ListColumn {
-            (head: head, isFigure: true, role: .dim, text: text)
-        }
+    /// The time up to which ages are counted, in seconds since 1970; nil for a tail or a stream, in which no message
+    /// waits.
+    private static func timeOfAges(_ feed: MessageFeed, _ state: any PanelContext) -> Int? {
+        guard feed.isQueue || feed.file != nil else { return nil }
         // The clamping keeps the conversion to `Int` from trapping.
         let farFuture = 1e12
-        let now = Int(min(max(state.wallTime, 0), farFuture))
+        return Int(min(max(state.wallTime, 0), farFuture))
+    }
+
+    /// The position, and the values in which the messages differ. The last columns are dropped if there is no room.
+    private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [ListColumn] {
+        func figureColumn(_ head: String, _ text: @escaping (MessageLog.Entry) -> String) -> ListColumn {
+            ListColumn(head: head, isFigure: true, role: .dim, text: text)
+        }
         let position: ListColumn =
             switch feed.order {
-            case .tail: (head: "RECEIVED", isFigure: false, role: .dim, text: { arrivalTime(of: $0.message, state) })
+            case .tail: ListColumn(head: "RECEIVED", role: .dim) { arrivalTime(of: $0.message, state) }
             case .stream, .file:
                 figureColumn(feed.file == nil ? "OFFSET" : "LINE") { $0.message.offset.map { "\($0)" } ?? "" }
             case .queue: figureColumn("#") { "\($0.number + 1)" }
             }
-        let key = textColumn("KEY") { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
-        let size = figureColumn("SIZE") { Figures.bytes($0.message.size) }
-        // Only a queue or a file gets the columns for a message's age, task and failure.
-        guard feed.isQueue || feed.file != nil else { return [position, key, size] }
-        let age = figureColumn("AGE") { Figures.age($0.message.since.map { .seconds(now - $0) }) }
-        let why = textColumn("WHY") { $0.failure?.reason ?? "" }
-        let from = textColumn("FROM") { $0.failure?.originName ?? "" }
-        let task = textColumn("TASK") { $0.task ?? "" }
-        return [position, age, task, why, from, size, key]
+        var columns = [position]
+        let comparison = feed.log.comparison
+        if let now = timeOfAges(feed, state), comparison.sharedAge(at: now) == nil {
+            columns.append(figureColumn("AGE") { $0.since.map { Figures.age(.seconds(now - $0)) } ?? "" })
+        }
+        return columns
+            + comparison.columns.map { column in
+                if column == .size { return figureColumn(column.heading, column.text) }
+                return ListColumn(head: column.heading, isOfBody: column.isOfBody, text: column.text)
+            }
     }
 
-    /// Draws the column headings and the rows.
+    /// Draws the column headings and the rows. A body that has no field in the columns is shown by its beginning.
     private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
         let visibleEntries = Array(feed.log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1)))
-        let bodyColumn = drawColumns(of: visibleEntries, feed, state, &canvas)
-        drawBodies(of: visibleEntries, at: bodyColumn, &canvas)
+        let end = canvas.size.columns - 1
+        let (cells, freeColumn) = place(columns(feed, state), for: visibleEntries, feed, before: end)
+        let bodyCells = cells.filter(\.column.isOfBody)
+        let bodyColumn = bodyCells.first?.start ?? freeColumn
+        let minBodyWidth = 10
+        let bodyWidth = end - bodyColumn >= minBodyWidth ? end - bodyColumn : 0
+        if bodyCells.isEmpty { canvas.put("BODY", .header, column: bodyColumn, row: 0, width: bodyWidth) }
+        for (column, start, width) in cells {
+            canvas.put(column.head, .header, column: start, row: 0, cell: width, alignsRight: column.isFigure)
+        }
+        for (row, entry) in zip(1..., visibleEntries) {
+            let showsPreview = bodyWidth > 0 && bodyCells.allSatisfy { $0.column.text(entry).isEmpty }
+            for (column, start, width) in cells where !showsPreview || start < bodyColumn {
+                canvas.put(
+                    column.text(entry), column.role, column: start, row: row, cell: width, alignsRight: column.isFigure)
+            }
+            guard showsPreview else { continue }
+            let preview = ShownBody(entry.message).preview(width: bodyWidth)
+            canvas.put(TextWidth.cutEnd(preview, bodyWidth), .text, column: bodyColumn, row: row)
+        }
         drawMarksAndSelection(of: visibleEntries, feed, top: top, &canvas)
     }
 
-    /// Draws the columns that fit, except the body. Returns the screen column at which the body starts.
-    private static func drawColumns(
-        of visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, _ state: any PanelContext, _ canvas: inout Canvas
-    ) -> Int {
-        let end = canvas.size.columns - 1
+    /// The columns that are not empty and fit before the screen column `end`, and the first screen column after them.
+    private static func place(
+        _ columns: [ListColumn], for visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, before end: Int
+    ) -> (cells: [(column: ListColumn, start: Int, width: Int)], freeColumn: Int) {
         // The latest messages are measured too, so that the columns do not move with every message.
-        let latestEntries = feed.log.rows.suffix(20)
-        let entriesToMeasure = visibleEntries + latestEntries
+        let entriesToMeasure = visibleEntries + feed.log.rows.suffix(20)
+        var cells: [(column: ListColumn, start: Int, width: Int)] = []
         // The first three columns are reserved for the cursor and the mark.
         var pen = 3
         let gap = 2
-        let maxCellWidth = max(12, end / 4)
-        for column in columns(feed, state) {
+        let maxCellWidth = max(12, end / 3)
+        for column in columns {
             let widestCell = entriesToMeasure.map { TextWidth.of(column.text($0)) }.max() ?? 1
-            let width = max(column.head.count, min(widestCell, maxCellWidth))
+            let width = min(max(TextWidth.of(column.head), widestCell), maxCellWidth)
             guard widestCell > 0, pen + width <= end else { continue }
-            canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.isFigure)
-            for (row, entry) in zip(1..., visibleEntries) {
-                canvas.put(
-                    column.text(entry), column.role, column: pen, row: row, cell: width, alignsRight: column.isFigure)
-            }
+            cells.append((column, pen, width))
             pen += width + gap
         }
-        return pen
-    }
-
-    /// Draws the start of each body from the screen column `pen` on, unless too little room remains.
-    private static func drawBodies(of visibleEntries: [MessageLog.Entry], at pen: Int, _ canvas: inout Canvas) {
-        let end = canvas.size.columns - 1
-        let minBodyWidth = 10
-        let bodyWidth = end - pen >= minBodyWidth ? end - pen : 0
-        canvas.put("BODY", .header, column: pen, row: 0, width: bodyWidth)
-        for (row, entry) in zip(1..., visibleEntries) {
-            let preview = bodyWidth > 0 ? ShownBody(entry.message).preview(width: bodyWidth) : ""
-            canvas.put(TextWidth.cutEnd(preview, bodyWidth), .text, column: pen, row: row)
-        }
+        return (cells, pen)
     }
 
     /// Ticks the marked messages, and highlights the selected one. If nothing is marked and the groups have the focus,

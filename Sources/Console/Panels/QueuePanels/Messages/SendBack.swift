@@ -37,7 +37,9 @@ extension MessageFeed {
             // Remember what the status line says about the move, so that it can be shown again after the requeue.
             self.sendBack?.result = state.status
         } else {
-            let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
+            let missingFields = MissingFields(of: order.selection, in: log.all.lazy.map(\.message))
+            let noMatch = missingFields.clause ?? "no message matches the filter"
+            let reason = order.selection.isEmpty ? "the queue has no ready messages" : noMatch
             self.sendBack?.result = StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
         }
         return state.stopReading()

@@ -85,7 +85,7 @@ extension MonitorState {
             && queues.value == old.queues.value
             && queue.value?.id == old.queue.value?.id
             && queue.value?.consumerDetails == old.queue.value?.consumerDetails
-            && exchanges == old.exchanges && channels == old.channels
+            && exchanges == old.exchanges && channels == old.channels && queueUses == old.queueUses
             && problems.revision == old.problems.revision && self.wiring.value == old.wiring.value
     }
 

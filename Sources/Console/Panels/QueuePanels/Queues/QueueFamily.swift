@@ -1,22 +1,22 @@
 import WarrenBasics
 import WarrenChanges
-import WarrenConsoleKit
-import WarrenDiagnosis
-import WarrenManagementModel
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
 
 /// The retry and dead-letter queues that are folded into the row of a work queue.
-struct QueueFamily: Sendable {
+package struct QueueFamily: Sendable {
     private static let retryWords: Set<Substring> = ["retry", "retries", "delay", "wait"]
     private static let deadWords: Set<Substring> = [
         "dlq", "dead", "deadletter", "error", "errors", "failed", "skipped", "parking",
     ]
 
-    private(set) var retries: [QueueRow] = []
-    private(set) var deadLetters: [QueueRow] = []
+    package private(set) var retries: [QueueRow] = []
+    package private(set) var deadLetters: [QueueRow] = []
 
-    var members: [QueueRow] { retries + deadLetters }
+    package var members: [QueueRow] { retries + deadLetters }
 
     /// Whether a part of the name other than the first marks a retry queue, as in `orders.retry`.
     fileprivate static func hasRetryWord(_ name: String) -> Bool {
@@ -28,32 +28,24 @@ struct QueueFamily: Sendable {
     }
 
     /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
-    static func fold(_ rows: [Row<QueueRow>], _ context: QueueContext) -> [Row<QueueRow>] {
-        let listedIDs = Set(rows.map(\.item.id))
+    package static func fold(_ rows: [QueueRow], except unfolded: QueueID? = nil, _ context: QueueContext) -> [QueueRow]
+    {
+        let listedIDs = Set(rows.map(\.id))
         var families: [QueueID: QueueFamily] = [:]
-        var remainingRows: [Row<QueueRow>] = []
+        var remainingRows: [QueueRow] = []
         for row in rows {
-            guard let (workQueue, holdsDeadLetters) = membership(of: row.item.id, among: listedIDs) else {
+            guard row.id != unfolded, let (workQueue, holdsDeadLetters) = membership(of: row.id, among: listedIDs)
+            else {
                 remainingRows.append(row)
                 continue
             }
             if holdsDeadLetters {
-                families[workQueue, default: QueueFamily()].deadLetters.append(row.item)
+                families[workQueue, default: QueueFamily()].deadLetters.append(row)
             } else {
-                families[workQueue, default: QueueFamily()].retries.append(row.item)
+                families[workQueue, default: QueueFamily()].retries.append(row)
             }
         }
-        return remainingRows.map { remainingRow in
-            guard let family = families[remainingRow.item.id] else { return remainingRow }
-            var row = remainingRow
-            row.item = QueueRow(remainingRow.item.queue, context, family: family)
-            // A problem of a folded queue must not be hidden.
-            let queuesInRow = [remainingRow.item] + family.members
-            if let worstSeverity = queuesInRow.map(\.severity).max(), worstSeverity > .info {
-                row.role = worstSeverity.role
-            }
-            return row
-        }
+        return remainingRows.map { row in families[row.id].map { QueueRow(row.queue, context, family: $0) } ?? row }
     }
 
     /// Finds the listed work queue that a retry or dead-letter queue is named after; nil for any other queue.
@@ -73,22 +65,27 @@ struct QueueFamily: Sendable {
     }
 }
 
+extension [QueueRow] {
+    /// The ready messages of these queues together; nil if there are no queues, or if one has no count.
+    package var totalReady: Int? {
+        let counts = compactMap(\.queue.messagesReady)
+        return isEmpty || counts.count < count ? nil : counts.saturatedSum
+    }
+
+    /// The ``totalReady`` as a cell, which is empty if there are no queues.
+    package var totalReadyText: String { isEmpty ? "" : Figures.count(totalReady) }
+
+    /// The colour of the worst problem of these queues; nil if they have none.
+    package var problemRole: ThemeRole? { filter(\.isProblem).map(\.severity).max()?.role }
+}
+
 extension Column<QueueRow> {
-    /// A column that adds up the ready messages of a row's retry or dead-letter queues, which `members` returns. The
-    /// total is unknown if any of them has no count. The cell takes the colour of their worst problem, and is empty if
-    /// the row has no such queues.
+    /// A column that adds up the ready messages of a row's retry or dead-letter queues, which `members` returns.
     static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
-        let ready: Read<Int?> = { row in
-            guard let queues = members(row), !queues.isEmpty else { return nil }
-            let counts = queues.compactMap(\.queue.messagesReady)
-            return counts.count == queues.count ? counts.saturatedSum : nil
-        }
         let width = 5
         let highestPriority = 0
-        return count(title, width, highestPriority, meaning, ready).dimmedIfZero
-            .written { row in members(row)?.isEmpty == false ? Figures.count(ready(row)) : "" }
-            .styled { row in members(row)?.filter(\.isProblem).map(\.severity).max()?.role }
-            .hiddenIfEmpty
+        return count(title, width, highestPriority, meaning) { members($0)?.totalReady }.dimmedIfZero
+            .written { members($0)?.totalReadyText ?? "" }.styled { members($0)?.problemRole }.hiddenIfEmpty
     }
 }
 
@@ -107,6 +104,17 @@ extension Action {
 }
 
 extension QueueRow {
+    /// The severity of the worst problem of this queue or of one that is folded into its row.
+    package var severityWithFamily: Problem.Severity {
+        (family?.members ?? []).map(\.severity).reduce(severity, max)
+    }
+
+    /// Says which queue an action on this row applies to; nil if no queues are folded into it.
+    package func foldNote(unfoldingKey: String) -> String? {
+        guard let count = family?.members.count else { return nil }
+        return "This applies only to \(id.name), not to the \(count.counting("queue")) folded into its row. "
+            + "\(unfoldingKey) lists each queue."
+    }
     /// Whether the queue holds messages for a retry. The diagnosis recognises such a queue only while it has messages,
     /// so the name is checked too.
     package var isRetryQueue: Bool {

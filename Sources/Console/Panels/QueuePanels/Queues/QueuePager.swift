@@ -118,6 +118,7 @@ struct QueuePager: ListArranger {
         var parts = countParts(page, scope, state) + sortWarnings(page, scope, state)
         if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
         parts += filterParts(scope, state)
+        if let note = QueuesPanel.unusedNote(state.list) { parts.append((note, .warning)) }
         parts += state.monitor.counted?.summary(state) ?? []
         // The list is loading while the page on the screen answers an earlier request.
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {

@@ -21,6 +21,8 @@ package final class QueueRow: Sendable {
     package let uncounted: UncountedTraffic?
     /// The age of its oldest message; nil if it is empty or none is known.
     let age: MessageAge?
+    /// Nil if it is unknown, or if no filter asks for it.
+    let use: QueueUse?
     /// The history of the queue's figures.
     package let points: Ring<QueuePoint>
     /// When the newest figures were read.
@@ -30,7 +32,7 @@ package final class QueueRow: Sendable {
     package let isPurgePending: Bool
 
     /// The retry and dead-letter queues that are folded into this row; nil if there are none.
-    let family: QueueFamily?
+    package let family: QueueFamily?
 
     package convenience init(_ queue: QueueInfo, _ context: QueueContext) { self.init(queue, context, family: nil) }
 
@@ -48,11 +50,15 @@ package final class QueueRow: Sendable {
         problems = context.problems[.queue(id)]
         purpose = context.log.roles[id] ?? .work
         uncounted = context.log.uncounted[id]
+        use = context.uses[id]
         age = queue.messages == 0 ? nil : context.log.ages?[id]
     }
 
     /// The severity of its worst problem.
     package var severity: Problem.Severity { problems.map(\.severity).max() ?? .info }
+
+    /// For how long the queue has been seen to be unused; nil if it is used, or if that is unknown.
+    var unusedFor: Duration? { if case .unused(let seconds)? = use { .seconds(seconds) } else { nil } }
 
     /// Whether the queue needs attention.
     package var isProblem: Bool { severity > .info }
@@ -120,6 +126,7 @@ package final class QueueContext {
     /// built from their message counts alone.
     package let readAt: [QueueID: Duration]?
     package let log: ProblemLog
+    let uses: [QueueID: QueueUse]
     package let problems: ShownProblems
 
     package init(_ state: any PanelContext) {
@@ -129,6 +136,7 @@ package final class QueueContext {
         listedAt = monitor.queues.sampledAt ?? monitor.time
         readAt = monitor.counted?.readAt
         log = monitor.problems
+        uses = monitor.queueUses
         problems = state.problems
     }
 }

@@ -122,10 +122,6 @@ enum QueueRows {
                 .styled(.warning, if: \.lacksConsumer)
         },
         .init(
-            .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").minTableWidth(wide)
-                .written(features).styled(.dim)
-                .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }.id("features")),
-        .init(
             .count("TOTAL", 6, 8, "total of ready, unacknowledged and held") { $0.messages }.minTableWidth(wide)
                 .dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
@@ -133,7 +129,7 @@ enum QueueRows {
             .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack)
                 .minTableWidth(140)
                 .field("held", "delayed messages and dead letters together")
-                .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }),
+                .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }.hiddenIfEmpty),
         .init(.field("delayed", "messages that wait for a delayed retry", count: { $0.messagesDelayed })),
         .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
         .init(
@@ -156,6 +152,10 @@ enum QueueRows {
             .picture("UTIL", 5, 13, "consumer utilisation: the share of time the queue could deliver immediately")
                 .aligned(right: true).minTableWidth(wide).styled(.dim) { $0.consumerUtilisation == nil }
                 .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }.id("utilisation")),
+        .init(
+            ofRow: .field(
+                "unused", "true if it is empty, has no consumer or traffic, and has no part in retries or dead letters",
+                flag: { row in row.use.map { $0 != .used } })),
         .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),
         .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: { $0.autoDelete })),
         .init(.field("exclusive", "whether it belongs to one connection", flag: { $0.exclusive })),
@@ -179,18 +179,20 @@ enum QueueRows {
         let context = QueueContext(state)
         // The vhost is also shown whenever the queues belong to more than one.
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
-        let rows = queues.map { queue in
+        var rows = queues.map { queue in
             var queue = queue
             // The broker's list has no consumers, so add those that were fetched separately for the selected queue.
             if let consumers, queue.id == selectedID { queue.consumerDetails = consumers }
-            let row = QueueRow(queue, context)
-            // The row has no description, because the listing makes one for the selected queue only.
-            return Row(
-                .queue(queue.id), row, showsVhost: showsVhost, role: row.isProblem ? row.severity.role : .dim,
-                isUrgent: row.severity == .critical || row.isStalled || row.overflows)
+            return QueueRow(queue, context)
         }
-        let isFolded = state.panel == .queues && state[QueuesPanel.self].isFolded
-        return isFolded ? QueueFamily.fold(rows, context) : rows
+        if state.panel == .queues, state[QueuesPanel.self].isFolded { rows = QueueFamily.fold(rows, context) }
+        // A row has no description, because the listing makes one for the selected queue only.
+        return rows.map { row in
+            let severity = row.severityWithFamily
+            return Row(
+                .queue(row.id), row, showsVhost: showsVhost, role: severity > .info ? severity.role : .dim,
+                isUrgent: severity == .critical || row.isStalled || row.overflows)
+        }
     }
 
     // MARK: Cells
@@ -204,19 +206,6 @@ enum QueueRows {
         guard text.utf8.count > unackedWidth, TextWidth.of(text) > unackedWidth, let slash = text.firstIndex(of: "/")
         else { return text }
         return String(text[..<slash]) + (text.hasSuffix("!") ? "!" : "")
-    }
-
-    private static let flags: [(letter: String, word: String, isSet: @Sendable (QueueInfo) -> Bool)] = [
-        ("D", "durable", { $0.durable == true }), ("A", "auto-delete", { $0.autoDelete == true }),
-        ("X", "exclusive", { $0.exclusive == true }),
-        ("+", "arguments", { $0.arguments.keys.contains { $0 != "x-queue-type" } }),
-    ]
-
-    /// The letters of the FEAT column, such as "D+"; nil if the queue has none of the features.
-    private static func features(_ queue: QueueInfo) -> String? {
-        var letters = ""
-        for flag in flags where flag.isSet(queue) { letters += flag.letter }
-        return letters.isEmpty ? nil : letters
     }
 
     // MARK: Totals and export

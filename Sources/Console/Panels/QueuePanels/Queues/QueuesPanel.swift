@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenConsoleKit
 import WarrenManagementModel
 package import WarrenMonitor
@@ -31,6 +32,21 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     private var requestedQueue: QueueID?
 
     package init() {}
+
+    /// Whether a filter may compare the field `unused`, which the monitor works out only on request.
+    package static func needsQueueUses(filter: String) -> Bool { filter.lowercased().contains("unused") }
+
+    /// Says for how long the listed queues have had no traffic; nil unless they are all unused.
+    package static func unusedNote(_ list: ObjectList) -> String? {
+        let quietTimes = list.rows.compactMap { $0.queueRow?.unusedFor }
+        guard quietTimes.count == list.rows.count, let shortest = quietTimes.min() else { return nil }
+        return "no traffic in the \(Figures.wholeAge(shortest)) that Warren can see"
+    }
+
+    package static func targetNote(_ state: any PanelContext) -> String? {
+        guard state.list.opened == nil, state.list.marks.isEmpty else { return nil }
+        return state.list.selectedRow?.queueRow?.foldNote(unfoldingKey: state.keyName(of: .fold))
+    }
 
     package static func freshness(_ state: any PanelContext) -> Freshness {
         let monitor = state.monitor

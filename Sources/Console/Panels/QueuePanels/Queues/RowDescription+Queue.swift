@@ -104,6 +104,9 @@ extension RowDescription {
         if ready == 0, unacked == 0, queue.heldBack > 0 {
             return "nothing ready; \(Figures.messages(queue.heldBack)) delayed or kept as dead letters, \(consumers)."
         }
+        if let time = row.unusedFor {
+            return "unused: empty, no consumer, and no traffic in the \(Figures.wholeAge(time)) that Warren can see."
+        }
         if ready == 0, unacked == 0 { return emptyText(queue) }
         if unacked == 0 { return "\(ready.grouped) ready, nothing unacknowledged, \(consumers)." }
         return

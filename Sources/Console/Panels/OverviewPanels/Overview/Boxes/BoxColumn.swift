@@ -7,13 +7,12 @@ struct BoxColumn<Item> {
     private static var gap: Int { 2 }
     /// The width that any formatted number fits into.
     private static var numberWidth: Int { 5 }
-    /// The width of one numeric column with its gap.
-    private static var numberColumnWidth: Int { numberWidth + gap }
+
     /// The width that is reserved for the main numeric columns before the vhost column gets any room.
     private static var mainColumnsWidth: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
     private static var vhostGap: Int { 1 }
-    /// The width that names may claim even in a narrow box, if whole names are not preferred.
+    /// The width that names may claim even in a narrow box.
     private static var minNameRoom: Int { 12 }
     private static var maxGrowth: Int { 20 }
 
@@ -58,8 +57,8 @@ struct BoxColumn<Item> {
     ///   - items: One item for each row.
     ///   - allColumns: The columns that may follow the name.
     ///   - vhosts: The vhost of each item, or an empty array for no vhost column.
-    ///   - prefersWholeNames: If true, long names may displace all columns but one. If false, they may displace columns
-    ///     from only half of the width.
+    ///   - prefersWholeNames: If true, long names may displace all columns but those of priority 0. If false, they may
+    ///     displace columns from only half of the width.
     ///   - others: The names in the same list that are not shown. A truncated name is kept distinct from them.
     ///   - canvas: The inside of the box.
     ///   - name: Returns an item's name and its colour.
@@ -79,7 +78,8 @@ struct BoxColumn<Item> {
         let shownVhosts = showsVhosts ? vhosts : []
         let vhostWidth = min(wholeVhostWidth, max(vhostRoom, vhostWidths.lowerBound))
         let nameColumn = shownVhosts.isEmpty ? 0 : vhostWidth + vhostGap
-        let nameRoom = prefersWholeNames ? width - nameColumn - numberColumnWidth : max(minNameRoom, width / 2)
+        let essentialWidth = allColumns.filter { $0.priority == 0 }.reduce(0) { $0 + $1.width + gap }
+        let nameRoom = max(minNameRoom, prefersWholeNames ? width - nameColumn - essentialWidth : width / 2)
         let columns = fitting(allColumns, to: items, in: width - nameColumn - min(longestName, nameRoom))
         // The names get the width that the columns leave. Growing columns share whatever the names do not need.
         let widthBesideColumns = columns.reduce(width - nameColumn) { rest, column in rest - column.width - gap }

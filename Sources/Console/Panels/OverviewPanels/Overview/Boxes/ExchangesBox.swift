@@ -16,7 +16,7 @@ struct ExchangesBox: BoxView {
     private static let arrowWidth = 4
     /// The minimum width to which routing keys are truncated. Shorter fragments would not be recognisable, so the keys
     /// are then left out.
-    private static let minKeyWidth = 12
+    private static let minKeyWidth = 24
     /// The spaces around a branch's routing keys, one on each side.
     private static let keyPadding = 2
     /// The space between the rates and the sparklines.
@@ -134,14 +134,17 @@ struct ExchangesBox: BoxView {
         }
         // If the branches do not all fit, the last line counts the remaining ones.
         let visibleBranches = branches.prefix(branches.count > lineCount ? lineCount - 1 : lineCount)
-        // When space is short, drop the routing keys before truncating the queue names.
-        let room = end - Self.rateWidth - Self.arrowWidth
-        let keyRoom = room - Self.keyPadding - visibleBranches.widest(\.target.name)
+        // When space is short, drop the routing keys and then the rates before truncating the queue names. The Queues
+        // box has those rates too.
+        let widestName = visibleBranches.widest(\.target.name)
+        let showsRates = Self.arrowWidth + widestName + Self.rateWidth <= end
+        let nameEnd = showsRates ? end - Self.rateWidth : end
+        let keyRoom = end - Self.rateWidth - Self.arrowWidth - Self.keyPadding - widestName
         let wholeKeysWidth = visibleBranches.widest(\.keys)
         let showsKeys = keyRoom >= min(wholeKeysWidth, Self.minKeyWidth)
         let keysWidth = showsKeys ? min(keyRoom, wholeKeysWidth) : 0
         let names = TextWidth.cutDistinct(
-            visibleBranches.map(\.target.name), max(1, room - (keysWidth > 0 ? keysWidth + Self.keyPadding : 0)),
+            visibleBranches.map(\.target.name), max(1, nameEnd - Self.arrowWidth),
             among: state[OverviewPanel.self].dashboard.queueNames)
         for (line, branch) in visibleBranches.enumerated() {
             let row = area.row + 1 + line
@@ -155,9 +158,9 @@ struct ExchangesBox: BoxView {
             pen += canvas.put("─▶ ", hasTraffic ? .publish : .dim, column: pen, row: row)
             let name = names[line] + (branch.target.panel == .exchanges ? " (exchange)" : "")
             canvas.put(
-                name, hasTraffic ? .text : .dim, column: pen, row: row, cell: max(1, end - Self.rateWidth - pen),
+                name, hasTraffic ? .text : .dim, column: pen, row: row, cell: max(1, nameEnd - pen),
                 alignsRight: false)
-            canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row)
+            if showsRates { canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row) }
         }
         guard visibleBranches.count < branches.count else { return }
         let rest = (branches.count - visibleBranches.count).grouped + (visibleBranches.isEmpty ? " queues" : " more")

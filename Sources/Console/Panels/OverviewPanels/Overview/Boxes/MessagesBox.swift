@@ -42,11 +42,7 @@ struct MessagesBox: BoxView {
         let isDrawnAsList = size.rows <= wantedRows
         let isReadyCountCutOff = size.rows < wantedRows
         let readyText = isReadyCountCutOff ? "ready " + Figures.count(ready?.value) : nil
-        var growthText: String?
-        if isDrawnAsList, let growth = ready?.rate, growth != 0 {
-            growthText = Figures.signedRate(growth) + "/s"
-        }
-
+        let growthText = isDrawnAsList ? backlogChange : nil
         var notes: [String] = []
         // There is room for only two of the scope, the ready count and the growth.
         let hasRoomForGrowth = scope == nil || readyText == nil
@@ -100,13 +96,23 @@ struct MessagesBox: BoxView {
                 + remark("redelivered", monitor.rate(\.redeliver)))
     }
 
-    /// The chart of ready messages, with a remark on how fast their number changes.
+    /// The chart of ready messages, with a remark on how their number has changed.
     private var backlog: Plot {
-        let growth = ready?.rate ?? 0
-        let trend = (growth > 0 ? "growing by " : "draining by ") + Figures.perSecond(abs(growth))
-        return Plot(
+        Plot(
             [state.traffic("ready", ready.map { Double($0.value) }, .depth, \.ready)], .count,
-            remarks: growth == 0 ? [] : [(trend, .dim)])
+            remarks: backlogChange.map { [($0, .dim)] } ?? [])
+    }
+
+    /// How the ready messages have changed over the time that the chart shows, such as "+320 in 4m"; nil for a change
+    /// that is mere noise. The broker's own rate covers five seconds, and often points the other way.
+    private var backlogChange: String? {
+        let points = state[OverviewPanel.self].traffic.points
+        let oldest = points.first { $0.ready != nil && state.viewedAt - $0.time <= state.chartSpan.length }
+        guard let oldest, let (then, now) = both(oldest.ready, ready.map { Double($0.value) }),
+            ChartUnit.count.isWorthTrend([then, now])
+        else { return nil }
+        let change = (now > then ? "+" : "-") + Figures.count(Int(exactly: abs(now - then).rounded()))
+        return "\(change) in \(Figures.wholeAge(state.viewedAt - oldest.time))"
     }
 }
 

@@ -6,7 +6,7 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// Lists the queues that have problems, followed by the busiest ones.
+/// Lists the queues that have problems or backlogs, followed by the busiest ones.
 struct QueuesBox: BoxView {
     /// The number of values that the sparkline in the TREND column shows at its minimum width.
     private static let trendPoints = 16
@@ -24,7 +24,7 @@ struct QueuesBox: BoxView {
         let borderWidth = 4
         let maxNameWidth = 48
         let nameWidth = min(state[OverviewPanel.self].dashboard.longestName, maxNameWidth)
-        let numbersWidth = state.panelSize.columns < 100 ? 16 : 39
+        let numbersWidth = state.panelSize.columns < 100 ? 21 : 39
         return borderWidth + nameWidth + numbersWidth
     }
     var wantedRows: Int { 1 + queues.count }
@@ -36,8 +36,10 @@ struct QueuesBox: BoxView {
     /// If the broker has too many queues to load them all, the border's note says how the listed ones were chosen.
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let monitor = state.monitor
-        let count = monitor.queues.value.map { Figures.part(slots.count, of: $0.totalCount) }
-        var note = monitor.hidden(from: .queues)
+        let foldedCount = state[OverviewPanel.self].dashboard.foldedCount
+        let count = monitor.queues.value.map { Figures.part(slots.count, of: $0.totalCount - foldedCount) }
+        let foldNote = foldedCount == 0 ? nil : "and \(foldedCount.grouped) for retries and dead letters"
+        var note = monitor.hidden(from: .queues) ?? foldNote
         let hasOnlyCountsOfAllQueues = monitor.counted != nil
         if hasOnlyCountsOfAllQueues {
             let rankingAge = state[OverviewPanel.self].ranking.rankedAt.map { Figures.wholeAge(state.viewedAt - $0) }
@@ -60,7 +62,7 @@ struct QueuesBox: BoxView {
         BoxColumn.drawTable(
             visibleQueues, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
         ) { row in
-            if row.isProblem { return (row.id.name, row.severity.role) }
+            if row.severityWithFamily > .info { return (row.id.name, row.severityWithFamily.role) }
             let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
             return (row.id.name, isIdle ? .dim : .text)
         }
@@ -68,24 +70,34 @@ struct QueuesBox: BoxView {
 
     /// The table's columns. The trend is left out if no visible queue has changed enough to be worth a sparkline.
     private func columns(for visibleQueues: [QueueRow]) -> [BoxColumn<QueueRow>] {
+        /// The total of folded queues. The column is left out if they are all empty.
+        func folded(_ head: String, priority: Int, _ members: @escaping (QueueFamily) -> [QueueRow]) -> [BoxColumn<
+            QueueRow
+        >] {
+            func queues(in row: QueueRow) -> [QueueRow] { row.family.map(members) ?? [] }
+            let holdsAny = visibleQueues.flatMap(queues).contains { $0.queue.messagesReady != 0 }
+            let column = BoxColumn<QueueRow>.number(head, priority: priority) {
+                (queues(in: $0).totalReadyText, queues(in: $0).problemRole ?? .text)
+            }
+            return holdsAny ? [column] : []
+        }
         var columns: [BoxColumn<QueueRow>] = [
             .number("READY", priority: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
-            BoxColumn("TREND", width: 8, priority: 4) { row, area, canvas in
+            BoxColumn("TREND", width: 8, priority: 3) { row, area, canvas in
                 canvas.putTrend(
                     row.trend(endingAt: state.viewedAt), row.isProblem ? row.severity.role : .depth, in: area)
             },
             .number("AGE", priority: 1) { ($0.ageText, $0.waitsTooLong ? .warning : .text) },
-            .text("OUTLOOK", priority: 3) { ($0.outlook.text, $0.outlookRole) },
+            .text("OUTLOOK", priority: 4) { ($0.outlook.text, $0.outlookRole) },
             .number("IN/s", priority: 5) { (Figures.rate($0.inRate), .text) },
             .number("OUT/s", priority: 6) { (Figures.rate($0.outRate), .text) },
-            .number("UNACKED", priority: 7) {
+            .number("UNACKED", priority: 8) {
                 (Figures.count($0.queue.messagesUnacknowledged), $0.isStalled ? .warning : .text)
             },
-            .number("CONSUMERS", priority: 8) {
-                (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text)
-            },
-            .text("TYPE", priority: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) },
+            .number("CONS", priority: 0) { (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text) },
         ]
+        columns += folded("RETRY", priority: 7, \.retries) + folded("DEAD", priority: 0, \.deadLetters)
+        columns.append(.text("TYPE", priority: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) })
         let trendIndex = 1
         columns[trendIndex].grows = true
         let hasTrend = visibleQueues.contains { row in

@@ -1,0 +1,70 @@
+import Testing
+import WarrenDiagnosis
+import WarrenManagementModel
+
+extension Watch {
+    fileprivate var uses: [String: QueueUse] {
+        Dictionary(uniqueKeysWithValues: diagnosis.queueUses.map { ($0.key.name, $0.value) })
+    }
+
+    fileprivate var unused: [String] { uses.filter { $0.value != .used }.keys.sorted() }
+}
+
+@Suite("unused queues")
+struct QueueUseTests {
+    private func watch(_ build: (inout Scene) throws -> Void) throws -> Watch {
+        var watch = Watch(findsQueueUses: true)
+        try watch.pass(130, build)
+        return watch
+    }
+
+    @Test("a queue is unused for the time in which it was seen without messages, consumers and traffic")
+    func quiet() throws {
+        let watch = try watch { scene in
+            scene.queue("old", acked: 500)
+            if scene.time >= 100 { scene.queue("new") }
+            scene.queue("backlog", ready: 1)
+            scene.consumed("served")
+            scene.queue("batch", acked: scene.time < 20 ? 0 : 40)
+            scene.polled("polled", rejected: 0)
+            if scene.time < 20 { scene.consumed("restarting") } else { scene.queue("restarting") }
+        }
+        #expect(watch.unused == ["new", "old"])
+        #expect(watch.uses["old"] == .unused(for: 120) && watch.uses["new"] == .unused(for: 20))
+    }
+
+    @Test("a queue that waits for retries, dead letters, unroutable messages or an MQTT client is not unused")
+    func standbys() throws {
+        let manyTargets = (0..<40).map { "copy-\($0)" }
+        let watch = try watch { scene in
+            scene.consumed("jobs", ["x-dead-letter-exchange": "bin"])
+            scene.exchange("bin", "fanout", to: manyTargets)
+            for name in manyTargets { scene.queue(name) }
+            scene.queue(
+                "later", ["x-message-ttl": 5_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs"])
+            scene.queue("jobs_error")
+            scene.exchange("shop")
+            scene.exchange("else", "fanout", to: ["strays"])
+            scene.policies = [
+                try PolicyInfo(fields: [
+                    "vhost": "/", "name": "else", "pattern": "^shop$", "apply-to": "exchanges", "priority": 0,
+                    "definition": .object(["alternate-exchange": "else"]),
+                ])
+            ]
+            scene.queue("strays")
+            scene.queue("log", ["x-queue-type": "stream"])
+            scene.queue("mqtt-subscription-sensorqos1")
+            scene.queue("abandoned", ["x-dead-letter-exchange": "bin"])
+        }
+        #expect(watch.unused == ["abandoned"])
+    }
+
+    @Test("without the routes, an idle queue is neither used nor unused", arguments: [Source.bindings, .policies])
+    func unknown(source: Source) throws {
+        let watch = try watch { scene in
+            scene.queue("idle")
+            scene.readings = [.failed(source, reason: "HTTP 403")]
+        }
+        #expect(watch.uses.isEmpty)
+    }
+}
