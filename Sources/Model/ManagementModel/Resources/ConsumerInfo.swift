@@ -51,7 +51,7 @@ package struct ConsumerInfo: Hashable, Sendable, Codable {
 
 extension ConsumerInfo {
     /// Whether it is known only from the metrics, and has had no delivery that would show its channel.
-    package var hasHadNoDelivery: Bool { channelDetails?.number != nil && channelDetails?.name == nil }
+    package var hasHadNoDelivery: Bool { channelDetails?.isUntraceable == true && channelDetails?.name == nil }
 
     /// Whether the broker lists it as the single active consumer of its queue.
     package var isSingleActive: Bool { activityStatus == "single_active" }
