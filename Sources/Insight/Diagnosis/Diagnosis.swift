@@ -4,9 +4,6 @@ package import WarrenManagementModel
 /// Seconds on the caller's clock, which may start at any fixed moment.
 package typealias Seconds = Double
 
-/// A time or a duration in the log of a cluster.
-package typealias Milliseconds = Double
-
 extension Seconds {
     init(milliseconds: Int) { self = Double(milliseconds) / 1_000 }
 }

@@ -1,6 +1,7 @@
 import CWarrenZlib
 import Foundation
 import WarrenBasics
+import WarrenManagementModel
 import WarrenMonitor
 import WarrenPOSIX
 

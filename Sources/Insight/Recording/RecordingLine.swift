@@ -4,7 +4,7 @@ import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMonitor
 
-/// One line of a recording: what has changed since the previous line. Times are milliseconds on the monitor's clock.
+/// One line of a recording: what has changed since the previous line. Times are on the monitor's clock.
 ///
 /// Only the fields named here are written, so a file can contain neither messages nor credentials.
 struct RecordingLine: Codable {
@@ -18,12 +18,11 @@ struct RecordingLine: Codable {
         var broker: String
     }
 
-    /// A ``Sample`` as it is stored in the file. `at` is when it was sampled and `every` is its polling interval, both
-    /// in milliseconds.
+    /// A ``Sample`` as it is stored in the file. `at` is when it was sampled and `every` is its polling interval.
     struct Part<Value: Codable & Sendable & Equatable>: Codable, Equatable {
         var value: Value?
-        var at: Double?
-        var every: Double
+        var at: Milliseconds?
+        var every: Milliseconds
         var stale: Bool
 
         init(_ sample: Sample<Value>) {
@@ -53,7 +52,7 @@ struct RecordingLine: Codable {
         var wallClock: Double
     }
 
-    var time: Double
+    var time: Milliseconds
     var source: Source?
     var overview: Part<Overview>?
     var nodes: Part<[NodeInfo]>?
@@ -63,7 +62,7 @@ struct RecordingLine: Codable {
     var shapes: [Int: QueueInfo]?
     /// The figures of the queues whose figures have changed, keyed by row number.
     var figures: [Int: [Double?]]?
-    var depthsAt: Double?
+    var depthsAt: Milliseconds?
     var exchanges: Part<Page<ExchangeInfo>>?
     var channels: Part<Page<ChannelInfo>>?
     var connections: Part<Page<ConnectionInfo>>?
@@ -80,7 +79,7 @@ struct RecordingLine: Codable {
     var aftermath: Aftermath?
     var timeline: ClusterTimeline?
     var flows: [QueueFlow]?
-    var precision: Double?
+    var precision: Milliseconds?
     var events: [LoggedEvent]?
     var problems: ProblemLog?
 }
@@ -197,7 +196,7 @@ struct RecordingEncoder {
 /// Turns lines into moments.
 struct RecordingDecoder {
     /// A damaged file may have any precision, so it is clamped to this range.
-    private static let precisionRange: ClosedRange<Milliseconds> = 1...1e6
+    private static let precisionRange: ClosedRange<Milliseconds> = 1...1_000_000
 
     private(set) var moments: [Moment] = []
     private(set) var events: [LoggedEvent] = []
@@ -338,5 +337,5 @@ extension Page {
 }
 
 extension Duration {
-    fileprivate var wholeMilliseconds: Double { (self / .milliseconds(1)).rounded() }
+    fileprivate var wholeMilliseconds: Milliseconds { Milliseconds(Milliseconds(self).count.rounded()) }
 }

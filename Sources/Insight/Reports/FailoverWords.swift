@@ -9,8 +9,8 @@ package enum FailoverWords {
     private static let tenthOfSecond: Milliseconds = 100
 
     /// Formats a duration in at most seven columns: "84 ms", "1.23 s", "7.0 s", "2 min".
-    package static func span(_ milliseconds: Double) -> String {
-        let value = max(0, milliseconds)
+    package static func span(_ time: Milliseconds) -> String {
+        let value = max(0, time.count)
         // Each limit is the value that would be rounded up to the next format.
         switch value {
         case ..<999.5: return "\(Int(value.rounded())) ms"
@@ -23,40 +23,40 @@ package enum FailoverWords {
     }
 
     /// Formats a duration that is still growing, with an ellipsis and at most one decimal: "1.2 s…".
-    package static func ongoingSpan(_ milliseconds: Double) -> String {
-        let isShownInOtherUnit = milliseconds < 1_000 || milliseconds >= 99_950
-        return isShownInOtherUnit ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
+    package static func ongoingSpan(_ time: Milliseconds) -> String {
+        let isShownInOtherUnit = time < 1_000 || time >= 99_950
+        return isShownInOtherUnit ? span(time) + "…" : tenths(time.inSeconds) + " s…"
     }
 
     /// Formats a time relative to the incident as signed seconds: "+0.084", "-0.100", "+123.4". It has three decimals
     /// if the time is below 100 s and is known that precisely, and otherwise one.
     ///
-    /// - Parameter precision: How precisely the time is known, in milliseconds.
-    package static func offset(_ milliseconds: Double, precision: Double) -> String {
-        let sign = milliseconds < 0 ? "-" : "+"
-        let value = abs(milliseconds)
+    /// - Parameter precision: How precisely the time is known.
+    package static func offset(_ time: Milliseconds, precision: Milliseconds) -> String {
+        let sign = time < 0 ? "-" : "+"
+        let value = time.magnitude
         let isCoarse = precision >= tenthOfSecond
         let isTooLongForMilliseconds = value >= 99_999
         if isCoarse || isTooLongForMilliseconds {
             // The cap keeps an absurd time from overflowing when it is converted to an integer.
-            let cap: Milliseconds = 9e9
-            return sign + tenths(min(value, cap) / 1_000)
+            let cap = Milliseconds(9e9)
+            return sign + tenths(min(value, cap).inSeconds)
         }
-        let totalMilliseconds = Int(value.rounded())
+        let totalMilliseconds = Int(value.count.rounded())
         let decimals = String(totalMilliseconds % 1_000)
         return "\(sign)\(totalMilliseconds / 1_000).\(String(repeating: "0", count: 3 - decimals.count))\(decimals)"
     }
 
     /// Formats the time of an event after the incident. If the event was found by polling, it may have happened
     /// earlier, so the time begins with "by".
-    package static func offset(_ line: FailoverTimeline.EventLine, precision: Double) -> String {
+    package static func offset(_ line: FailoverTimeline.EventLine, precision: Milliseconds) -> String {
         (line.event.notBefore == nil ? "" : "by ") + offset(line.offset, precision: precision)
     }
 
     /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
     package static func clock(of incident: Incident, _ timeline: FailoverTimeline, on clock: LocalClock) -> String {
         let seenAt = timeline.wallClock
-        let uncertaintySeconds = (incident.at - incident.earliest) / 1_000
+        let uncertaintySeconds = (incident.at - incident.earliest).inSeconds
         guard incident.earliest < incident.at else { return clock.time(seenAt, decimals: 3) }
         // Round the earliest time down and the latest time up to whole seconds, so that the range stays true.
         let first = (seenAt - uncertaintySeconds).rounded(.down)
@@ -88,7 +88,7 @@ package enum FailoverWords {
     /// How long messages waited: "60 s", "40–65 s" if a part was not observed, or "over 35 s" if no end was seen.
     package static func length(of pause: DeliveryPause) -> String {
         guard pause.isOver else { return length(least: pause.length, most: nil) }
-        guard pause.unobserved > QueueFlow.step else { return seconds(pause.length / 1_000, .down) + " s" }
+        guard pause.unobserved > QueueFlow.step else { return seconds(pause.length.inSeconds, .down) + " s" }
         return length(least: pause.length, most: pause.length + pause.unobserved)
     }
 
@@ -108,23 +108,25 @@ package enum FailoverWords {
                 ""
             }
         return
-            "its active consumer was on \(node). RabbitMQ waits \(seconds(timeout / 1_000, .up)) s for it\(condition), "
+            "its active consumer was on \(node). RabbitMQ waits \(seconds(timeout.inSeconds, .up)) s for it\(condition), "
             + "then the standby takes over. A lower consumer-disconnected-timeout is faster, "
             + "but risks duplicates in a partition."
     }
 
     /// Formats a duration of which only the bounds are known: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
-    /// The bounds are in milliseconds, and `most` is nil if there is no upper bound.
-    package static func length(least: Double, most: Double?) -> String {
-        let from = seconds(least / 1_000, .down)
+    /// `most` is nil if there is no upper bound.
+    package static func length(least: Milliseconds, most: Milliseconds?) -> String {
+        let from = seconds(least.inSeconds, .down)
         let isNearZero = least < tenthOfSecond
-        guard let to = most.map({ seconds($0 / 1_000, .up) }) else { return isNearZero ? "unknown" : "over \(from) s" }
+        guard let to = most.map({ seconds($0.inSeconds, .up) }) else {
+            return isNearZero ? "unknown" : "over \(from) s"
+        }
         return isNearZero ? "under \(to) s" : "\(from)–\(to) s"
     }
 
-    /// For how long a queue was down: "6.2 s", "7.0 s…" if no end was seen, or "3.0–5.1 s" if `precision`, in
-    /// milliseconds, is too coarse for an exact time. Nil if no down time is known.
-    package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
+    /// For how long a queue was down: "6.2 s", "7.0 s…" if no end was seen, or "3.0–5.1 s" if `precision` is too coarse
+    /// for an exact time. Nil if no down time is known.
+    package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Milliseconds) -> String? {
         guard let time = line.downTime else { return nil }
         guard let most = time.most else { return ongoingSpan(time.least) }
         let isExact = precision < tenthOfSecond

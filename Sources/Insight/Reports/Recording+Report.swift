@@ -95,7 +95,9 @@ private struct Report {
     }
 
     /// Whether something that lasted until `end`, a time of the cluster's log, reaches into the requested time.
-    private func reachesIntoReport(until end: Double) -> Bool { log.wallClock(at: end) >= requestedTimes.lowerBound }
+    private func reachesIntoReport(until end: Milliseconds) -> Bool {
+        log.wallClock(at: end) >= requestedTimes.lowerBound
+    }
 
     var text: String {
         let absences = allAbsences
@@ -188,10 +190,10 @@ private struct Report {
     }
 
     private var timeWaitingForUnknownNode: Milliseconds {
-        zip(moments, moments.dropFirst()).reduce(0.0) { total, pair in
+        zip(moments, moments.dropFirst()).reduce(0) { total, pair in
             let (moment, nextMoment) = pair
             guard moment.state.cluster.isWaitingForUnknownNode else { return total }
-            return total + (nextMoment.state.time - moment.state.time) / .milliseconds(1)
+            return total + Milliseconds(nextMoment.state.time - moment.state.time)
         }
     }
 
@@ -296,8 +298,8 @@ private struct Report {
     /// Formats a time of the monitor's clock as the reader's time of day.
     private func clock(_ time: Duration) -> String { clock(lastState.wallClock + time / .seconds(1)) }
 
-    /// Formats a time of the cluster's log, in milliseconds, as the reader's time of day.
-    private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
+    /// Formats a time of the cluster's log as the reader's time of day.
+    private func clock(logged time: Milliseconds) -> String { clock(log.wallClock(at: time)) }
 
     /// Escapes the characters that have a meaning in Markdown. If short names are preferred, it also shortens the names
     /// of nodes, unless `keepsFullNames` is set.
@@ -319,14 +321,14 @@ private struct Report {
     }
 
     /// An outage as a clause, and its length.
-    private typealias Interruption = (clause: String, milliseconds: Double)
+    private typealias Interruption = (clause: String, milliseconds: Milliseconds)
 
     /// A time during which a node or a link was unhealthy, as text.
     private struct Absence {
         /// The cells of its row in the table of nodes.
         let node, state, from, length, evidence: String
         /// Its start on the clock of the cluster's log, and its estimated length. Both are used for sorting.
-        let begin, milliseconds: Double
+        let begin, milliseconds: Milliseconds
         /// Whether the node's state was known during this time.
         let isKnown: Bool
         /// Whether it lasted long enough to be named in the summary.
@@ -470,7 +472,9 @@ private struct Report {
 
     /// Describes what an incident did to a queue. Its outage is the gap in its confirms if there was one, and otherwise
     /// the time for which it was down or had no leader.
-    private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Double) -> QueueOutage {
+    private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Milliseconds)
+        -> QueueOutage
+    {
         let startTime = clock(logged: incident.at)
         let downTimeText = FailoverWords.downTime(queue, precision: precision)
         let unavailableText =
@@ -501,7 +505,7 @@ private struct Report {
             let periods = knownQueues.filter { $0.id == id }.flatMap(log.periods(of:)).filter(reachesIntoReport)
             // A pause that began with the loss of the leader shares its row.
             let leaderlessRows = periods.map { period in
-                let index = pauses.firstIndex { abs($0.from - period.from) <= DeliveryPause.minLength }
+                let index = pauses.firstIndex { ($0.from - period.from).magnitude <= DeliveryPause.minLength }
                 return outage(of: id.name, leaderless: period, pause: index.map { pauses.remove(at: $0) })
             }
             return leaderlessRows + pauses.map { outage(of: id.name, pause: $0) } + confinements(of: id)
@@ -571,7 +575,7 @@ private struct Report {
 
     /// Whether an outage of the probe that lasted until `end`, on the monitor's clock, reaches into the requested time.
     private func reachesIntoReport(untilProbeTime end: Milliseconds) -> Bool {
-        lastState.wallClock + end / 1_000 >= requestedTimes.lowerBound
+        lastState.wallClock + end.inSeconds >= requestedTimes.lowerBound
     }
 
     /// Says what became of the test messages, followed by a table of the probe's outages by node and by queue.
@@ -670,5 +674,5 @@ private struct Report {
 
 extension ClusterLog.Period {
     /// The midpoint between the period's shortest and longest possible length, for comparing periods.
-    fileprivate var likelyLength: Double { (minLength + (maxLength ?? minLength)) / 2 }
+    fileprivate var likelyLength: Milliseconds { (minLength + (maxLength ?? minLength)) * 0.5 }
 }

@@ -13,7 +13,7 @@ package protocol ConfirmProbing: Sendable {
     func run(_ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void) async
 }
 
-/// What a probe has measured. Times are milliseconds.
+/// What a probe has measured.
 package struct ProbeReading: Hashable, Sendable, Codable {
     /// The prefix of the names of all probes.
     package static let prefix = "warren.probe."
@@ -25,11 +25,11 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     /// A gap between two confirms that is longer than three times the ``interval``.
     package struct Outage: Hashable, Sendable, Codable {
         /// The time of the last confirm before the outage.
-        package var from: Double
+        package var from: Milliseconds
         /// The time of the first confirm after the outage; nil while it lasts.
-        package var to: Double?
+        package var to: Milliseconds?
 
-        package init(from: Double, to: Double? = nil) {
+        package init(from: Milliseconds, to: Milliseconds? = nil) {
             self.from = from
             self.to = to
         }
@@ -55,9 +55,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     /// The vhost of the queues, and the prefix of their names.
     package var name: QueueID
     /// When the probe began to publish.
-    package var start: Double
+    package var start: Milliseconds
     /// The time of this reading.
-    package var end: Double
+    package var end: Milliseconds
     /// The measurements for each node. Empty until the queues are declared.
     package var nodes: [Line] = []
     /// The measurements for each of the probe's queues. There is one queue for each node, in the order of `nodes`.
@@ -83,7 +83,7 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     }
 
     /// The reading of a probe that has measured nothing yet.
-    package init(_ name: QueueID, at time: Double) {
+    package init(_ name: QueueID, at time: Milliseconds) {
         self.name = name
         start = time
         end = time

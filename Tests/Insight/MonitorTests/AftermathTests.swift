@@ -38,7 +38,8 @@ import WarrenManagementModel
             let nodes = ["a", "b", "c"].map { ClusterTimeline.Node(name: $0, state: .running) }
             state.clusterLog.merge(
                 ClusterTimeline(
-                    now: now * 1_000, wallClock: now, nodes: nodes, events: events.filter { $0.at <= now * 1_000 }))
+                    now: Milliseconds(seconds: now), wallClock: now, nodes: nodes,
+                    events: events.filter { $0.at.inSeconds <= now }))
             var scene = Scene()
             change(&scene, time)
             for reading in scene.readings { watch.record(reading, at: now) }

@@ -22,14 +22,14 @@ private struct Watcher {
     ) {
         seeNodes(second, down: down)
         let queues = [queue(true, orders)] + (hidesMail ? [] : [queue(false, mail)])
-        observer.record(queues.map { QueueLeadership($0) }, from: second * 1_000 - 100)
+        observer.record(queues.map { QueueLeadership($0) }, from: Milliseconds(seconds: second) - 100)
         let members = ["a", "b", "c"].map { name in
             var member = ReplicaStatus(node: name)
             let role = name == orders ? "leader" : "follower"
             member.state = name == down ? "noconnection" : role
             return member
         }
-        observer.record(members, of: queues[0].id, from: second * 1_000 - 100)
+        observer.record(members, of: queues[0].id, from: Milliseconds(seconds: second) - 100)
     }
 
     /// Looks at the nodes alone.
@@ -40,7 +40,7 @@ private struct Watcher {
             node.uptime = uptimes[name]
             return node
         }
-        let time = second * 1_000
+        let time = Milliseconds(seconds: second)
         observer.advance(to: time, wallClock: second)
         observer.record(NodeSignal(node: "c", from: time - 100, to: time, answer: .init(nodes)))
     }
@@ -49,9 +49,10 @@ private struct Watcher {
 
     /// Reads a list of queues.
     mutating func list(_ second: Double, orders: String?) {
-        observer.advance(to: second * 1_000, wallClock: second)
+        observer.advance(to: Milliseconds(seconds: second), wallClock: second)
         observer.record(
-            [queue(true, orders), queue(false, "a")].map { QueueLeadership($0) }, from: second * 1_000 - 100)
+            [queue(true, orders), queue(false, "a")].map { QueueLeadership($0) },
+            from: Milliseconds(seconds: second) - 100)
     }
 
     private func queue(_ isQuorum: Bool, _ leader: String?) -> QueueInfo {
@@ -201,7 +202,7 @@ func missedRestart() {
     watcher.see(1, orders: "a")
     watcher.uptimes = ["a": 4_000, "b": 105_000]
     watcher.see(26, orders: "b")
-    #expect(watcher.log.events.filter { $0.kind == .restarted }.map { "\($0.node) \($0.at)" } == ["a 26000.0"])
+    #expect(watcher.log.events.filter { $0.kind == .restarted }.map { "\($0.node) \($0.at.count)" } == ["a 26000.0"])
 }
 
 @Test(

@@ -259,7 +259,7 @@ func silentWatched() {
     let page = Page(whole: infos)
     func recording(_ milliseconds: Int) -> ClusterLog {
         var recording = ClusterLog()
-        var answer = ClusterTimeline(now: Double(milliseconds), wallClock: 0)
+        var answer = ClusterTimeline(now: Milliseconds(milliseconds), wallClock: 0)
         answer.queues = ["audit", "q1"].map { name in
             ClusterTimeline.Queue(
                 vhost: "/", name: name, type: "classic", start: 0,

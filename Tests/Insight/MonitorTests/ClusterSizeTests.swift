@@ -22,7 +22,7 @@ extension ClusterObserver {
     }
 
     fileprivate mutating func list(
-        _ names: [String], by node: String, gone: [String] = [], uptime: Int? = nil, at time: Double
+        _ names: [String], by node: String, gone: [String] = [], uptime: Int? = nil, at time: Milliseconds
     ) {
         let reaches = Dictionary(
             uniqueKeysWithValues: names.map { ($0, gone.contains($0) ? NodeSignal.Reach.gone : .up) })
@@ -30,12 +30,12 @@ extension ClusterObserver {
         take(NodeSignal(node: node, from: time, to: time, answer: .list(reaches, drained: [], statistics: statistics)))
     }
 
-    fileprivate mutating func beat(_ names: [String], _ answer: Heartbeat = .answers, at time: Double) {
+    fileprivate mutating func beat(_ names: [String], _ answer: Heartbeat = .answers, at time: Milliseconds) {
         for name in names { take(NodeSignal(node: name, from: time, to: time, answer: .heartbeat(answer))) }
     }
 
     /// Each node answers its heartbeat, and reports some queues with the members of the other side as silent.
-    fileprivate mutating func round(_ names: [String], apart: [String], queues: [[String]], at time: Double) {
+    fileprivate mutating func round(_ names: [String], apart: [String], queues: [[String]], at time: Milliseconds) {
         beat(names, at: time)
         for name in names {
             let silent = names.filter { apart.contains($0) != apart.contains(name) }
@@ -50,7 +50,7 @@ func fiveNodesSplit() {
     var observer = ClusterObserver(of: five)
     for second in 1...30 {
         observer.round(
-            five, apart: ["d", "e"], queues: [["a", "b", "d"], ["c", "d", "e"]], at: Double(second) * 1_000)
+            five, apart: ["d", "e"], queues: [["a", "b", "d"], ["c", "d", "e"]], at: Milliseconds(second) * 1_000)
         #expect(observer.states.prefix(3).allSatisfy { $0 == .running })
         if second >= 4 { #expect(observer.states.suffix(2) == [.cutOff, .cutOff], "after \(second) s") }
     }
@@ -62,7 +62,8 @@ func partialStatus() {
     var observer = ClusterObserver(of: five)
     for second in 1...10 {
         let answer = NodeSignal.Answer([status(["c", "d", "e"], silent: ["c"])], by: "d")
-        observer.take(NodeSignal(node: "d", from: Double(second) * 1_000, to: Double(second) * 1_000, answer: answer))
+        observer.take(
+            NodeSignal(node: "d", from: Milliseconds(second) * 1_000, to: Milliseconds(second) * 1_000, answer: answer))
     }
     #expect(observer.states.map(\.isAway) == [false, false, false, false, false])
 }
@@ -73,7 +74,7 @@ func evenSplit() {
     var observer = ClusterObserver(of: four)
     for second in 1...20 {
         observer.round(
-            four, apart: ["c", "d"], queues: [["a", "b", "c"], ["b", "c", "d"]], at: Double(second) * 1_000)
+            four, apart: ["c", "d"], queues: [["a", "b", "c"], ["b", "c", "d"]], at: Milliseconds(second) * 1_000)
         if second >= 4 { #expect(observer.states.allSatisfy { $0 == .cutOff }, "after \(second) s") }
     }
     #expect(observer.cluster.lacksMajority && observer.cluster.sides == [["a", "b"], ["c", "d"]])
@@ -83,7 +84,7 @@ func evenSplit() {
 func oneOfTwoKilled() {
     var observer = ClusterObserver(of: ["a", "b"])
     observer.record([QueueLeadership(.placed("orders", .quorum, on: ["a", "b"]))], from: 0)
-    for time in [1_000.0, 2_000, 3_000] {
+    for time in [Milliseconds(1_000), 2_000, 3_000] {
         observer.beat(["b"], .refused, at: time)
         observer.list(["a", "b"], by: "a", gone: ["b"], at: time)
     }
@@ -98,7 +99,7 @@ func totalOutage() throws {
     observer.record([QueueLeadership(.placed("mail", on: ["a"]))], from: 0)
     observer.beat(three, at: 1_000)
     for second in 2...56 {
-        observer.beat(three, .refused, at: Double(second) * 1_000)
+        observer.beat(three, .refused, at: Milliseconds(second) * 1_000)
         #expect(observer.cluster.hasUnknownNodes && StillSafe(observer.log).sentence.hasPrefix("Safety is unknown"))
     }
     observer.beat(three, at: 57_000)
@@ -201,8 +202,8 @@ func focusAfterIncident() {
 
 @Test(
     "an incident with its repair takes at least a third of the width, with some time before it",
-    arguments: [1_000.0, 5_200, 14_000, 45_000])
-func incidentFillsWidth(length: Double) throws {
+    arguments: [Milliseconds(1_000), 5_200, 14_000, 45_000])
+func incidentFillsWidth(length: Milliseconds) throws {
     var answer = FailoverFixture.answer(now: FailoverFixture.incident + length + 100)
     answer.nodes[1].state = .running
     answer.events.append(FailoverFixture.event(length, .nodeServing, "warren2"))

@@ -5,19 +5,21 @@ import WarrenManagementModel
 
 /// A cluster of three nodes. warren2 crashes at 10,000 ms while publishers send to five queues.
 enum FailoverFixture {
-    static let incident = 10_000.0
+    static let incident: Milliseconds = 10_000
     static let nodes = ["warren1", "warren2", "warren3"]
 
     /// A queue's confirms from `start` to `now`: `count` every `every` milliseconds, none during `silent`.
     static func confirms(
-        _ name: String, _ type: QueueType, count: Int = 8, every: Double = 10, silent: ClosedRange<Double>? = nil,
-        leader: String?, members: [String]? = nil, online: [String]? = nil, from start: Double = 5_000, now: Double
+        _ name: String, _ type: QueueType, count: Int = 8, every: Milliseconds = 10,
+        silent: ClosedRange<Milliseconds>? = nil,
+        leader: String?, members: [String]? = nil, online: [String]? = nil, from start: Milliseconds = 5_000,
+        now: Milliseconds
     ) -> ClusterTimeline.Queue {
         let buckets = Int((now - start) / 10)
         let confirms = (0..<buckets).map { bucket -> Int in
-            let time = start + Double(bucket) * 10
+            let time = start + Milliseconds(bucket) * 10
             if let silent, silent.contains(time) { return 0 }
-            return (time / every).rounded() * every == time ? count : 0
+            return every * (time / every).rounded() == time ? count : 0
         }
         return ClusterTimeline.Queue(
             vhost: "/", name: name, type: type, leader: leader, members: members ?? nodes,
@@ -25,7 +27,8 @@ enum FailoverFixture {
     }
 
     static func event(
-        _ offset: Double, _ kind: ClusterTimeline.Event.Kind, _ node: String, queue: String? = nil, term: Int? = nil,
+        _ offset: Milliseconds, _ kind: ClusterTimeline.Event.Kind, _ node: String, queue: String? = nil,
+        term: Int? = nil,
         by person: Bool = false, _ text: String = ""
     ) -> ClusterTimeline.Event {
         ClusterTimeline.Event(
@@ -34,7 +37,7 @@ enum FailoverFixture {
     }
 
     /// The endpoint's answer at a time, with the crash of warren2 in it.
-    static func answer(now: Double = 17_000, from start: Double = 5_000) -> ClusterTimeline {
+    static func answer(now: Milliseconds = 17_000, from start: Milliseconds = 5_000) -> ClusterTimeline {
         let isBefore = now < incident
         var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - incident) / 1_000)
         answer.nodes = nodes.map {
@@ -65,7 +68,7 @@ enum FailoverFixture {
         return answer
     }
 
-    static func recording(now: Double = 17_000) -> ClusterLog {
+    static func recording(now: Milliseconds = 17_000) -> ClusterLog {
         var recording = ClusterLog()
         recording.merge(answer(now: min(now, 9_750)))
         if now > 9_750 { recording.merge(answer(now: now)) }

@@ -8,7 +8,8 @@ private typealias Fixture = FailoverFixture
 
 /// The outage of a queue that is silent between two times around the loss at 10,000 ms, seen at `now`.
 private func outage(
-    silent: ClosedRange<Double>?, every: Double = 10, now: Double = 12_000, from start: Double = 5_000
+    silent: ClosedRange<Milliseconds>?, every: Milliseconds = 10, now: Milliseconds = 12_000,
+    from start: Milliseconds = 5_000
 ) -> Outage {
     var recording = ClusterLog()
     var answer = ClusterTimeline(now: now, wallClock: 0)
@@ -23,7 +24,7 @@ private func outage(
 @Test("an outage of 84 ms is measured as 84 ms, give or take a bucket")
 func shortOutage() throws {
     let measured = try #require(outage(silent: 10_000...10_079).milliseconds)
-    #expect(abs(measured - 84) <= 10)
+    #expect((measured - 84).magnitude <= 10)
 }
 
 @Test("an outage that lasts grows with the time, and is not over")
@@ -215,7 +216,7 @@ func restart() {
 @Test("answers that overlap are one recording, and the newer one counts")
 func overlap() {
     var parts = ClusterLog()
-    for now in stride(from: 6_000.0, through: 17_000, by: 250) {
+    for now in stride(from: 6_000, through: 17_000, by: 250).map({ Milliseconds($0) }) {
         parts.merge(Fixture.answer(now: now, from: max(5_000, now - 2_000)))
     }
     let whole = Fixture.recording()
@@ -236,7 +237,7 @@ func hole() {
 @Test("a recording is bounded, and a silence longer than it lasts on")
 func bounded() {
     var recording = ClusterLog()
-    for now in stride(from: 9_000.0, through: 95_000, by: 5_000) {
+    for now in stride(from: 9_000, through: 95_000, by: 5_000).map({ Milliseconds($0) }) {
         recording.merge(Fixture.answer(now: now, from: max(5_000, now - 6_000)))
     }
     let mail = recording.queues[2]
@@ -265,8 +266,8 @@ func follow() throws {
 func followForLong() {
     var kept = Fixture.recording(now: 12_000)
     var live = kept
-    let end = 12_000 + 3 * ClusterLog.span
-    for now in stride(from: 20_000, through: end, by: 8_000) {
+    let end = 12_000 + ClusterLog.span * 3
+    for now in stride(from: 20_000, through: end.count, by: 8_000).map({ Milliseconds($0) }) {
         var answer = Fixture.answer(now: now, from: now - 9_000)
         answer.queues[2] = Fixture.confirms(
             "mail", "classic", silent: 10_000...(end - 10_000), leader: "warren2", members: ["warren2"],
@@ -274,7 +275,7 @@ func followForLong() {
         live.merge(answer)
         kept.catchUp(with: live)
     }
-    #expect(kept.queues.allSatisfy { $0.track?.end ?? 0 < 12_000 + 2 * ClusterLog.span })
+    #expect(kept.queues.allSatisfy { $0.track?.end ?? 0 < 12_000 + ClusterLog.span * 2 })
     #expect(FailoverTimeline(kept, width: 43).queues[2].outage == .ended(from: 9_990, to: end - 9_990))
 }
 

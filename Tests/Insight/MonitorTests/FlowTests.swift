@@ -11,12 +11,12 @@ import WarrenReports
 @Suite struct FlowTests {
     /// A time without deliveries in a consumer's log, in milliseconds of the recording.
     private struct Gap: Decodable {
-        let from, waiting, until: Double
+        let from, waiting, until: Milliseconds
     }
 
     private static let directory = RecordedAnswers.directory.appending(path: "flow")
-    private static let longPause = 20_000.0
-    private static let tolerance = 10_000.0
+    private static let longPause: Milliseconds = 20_000
+    private static let tolerance: Milliseconds = 10_000
     private static let incidents =
         ["kill", "freeze", "stop", "split"].flatMap { kind in (1...3).map { "\(kind)-\($0)" } }
         + ["standby", "small-side"]
@@ -25,11 +25,11 @@ import WarrenReports
         try JSONDecoder().decode(Value.self, from: Data(contentsOf: Self.directory.appending(path: name + ".json")))
     }
 
-    /// The cluster's log at the end of an incident, or at a time in milliseconds.
-    private func log(_ name: String, at time: Double = 1e9) throws -> ClusterLog {
+    /// The cluster's log at the end of an incident, or at a given time.
+    private func log(_ name: String, at time: Milliseconds = .infinity) throws -> ClusterLog {
         let past = try Recording(path: Self.directory.appending(path: name + ".jsonl.gz").path(percentEncoded: false))
             .past
-        return past.state(at: past.place(at: .milliseconds(time))).clusterLog
+        return past.state(at: past.place(at: Duration(recorded: time))).clusterLog
     }
 
     private func id(_ name: String) -> QueueID { QueueID(vhost: "/", name: name) }

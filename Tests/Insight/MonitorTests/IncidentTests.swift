@@ -12,7 +12,7 @@ private struct RecordedIncident: Decodable {
         let node: String
         /// The state of the node, or words of an event; "|" separates alternatives.
         let state: String
-        let at, within: Double
+        let at, within: Milliseconds
     }
 
     let faults: [Fault]
@@ -43,7 +43,7 @@ func realIncident(name: String) throws {
     let incident = try JSONDecoder().decode(
         RecordedIncident.self, from: Data(contentsOf: RecordedIncident.folder.appending(path: name)))
     var observer = ClusterObserver.asking
-    var said: [(at: Double, node: String, what: String)] = []
+    var said: [(at: Milliseconds, node: String, what: String)] = []
     for signal in incident.signals {
         let known = observer.log.events
         observer.take(signal)
@@ -67,7 +67,7 @@ func realIncident(name: String) throws {
     #expect(!observer.states.isEmpty && observer.states.allSatisfy { $0 == .running })
 }
 
-private typealias Answers = [(node: String, at: Double, NodeSignal.Answer)]
+private typealias Answers = [(node: String, at: Milliseconds, NodeSignal.Answer)]
 
 private let names = ["a", "b", "c"]
 
@@ -87,7 +87,9 @@ private func observer(after answers: Answers = [], isBalanced: Bool = false) -> 
 
 @Test("no node is blamed for the console's own network, for one late answer, or for a closed management port")
 func noFalseAlarm() {
-    func heartbeats(_ answer: Heartbeat, at time: Double) -> Answers { names.map { ($0, time, .heartbeat(answer)) } }
+    func heartbeats(_ answer: Heartbeat, at time: Milliseconds) -> Answers {
+        names.map { ($0, time, .heartbeat(answer)) }
+    }
     let ownNetwork = heartbeats(.silent, at: 5_000) + heartbeats(.silent, at: 8_000)
     let lateHeartbeat: Answers = [("b", 5_000, .heartbeat(.silent)), ("a", 6_000, .heartbeat(.answers))]
     let lateMember: Answers =
@@ -117,7 +119,7 @@ func awaitedPeer() {
 @Test("behind a load balancer a member that is missed three times is silent, and the console says what it cannot know")
 func loadBalancer() {
     var observer = observer(isBalanced: true)
-    for time in [5_000.0, 6_000, 7_000] {
+    for time in [Milliseconds(5_000), 6_000, 7_000] {
         #expect(observer.cluster["b"]?.state == .running)
         observer.take(
             NodeSignal(node: "", from: time, to: time + 2_000, answer: .members(["a": .up, "b": .silent, "c": .up])))
@@ -128,7 +130,9 @@ func loadBalancer() {
 
 @Test("when the console's own network returns, no node is blamed, and the time between is not observed")
 func ownNetworkReturns() {
-    let blackout: Answers = [5_000.0, 8_000, 11_000].flatMap { time in names.map { ($0, time, .heartbeat(.silent)) } }
+    let blackout: Answers = [Milliseconds(5_000), 8_000, 11_000].flatMap { time in
+        names.map { ($0, time, .heartbeat(.silent)) }
+    }
     let back: Answers = [
         ("a", 14_000, .heartbeat(.answers)), ("b", 13_900, .heartbeat(.silent)), ("a", 14_200, .heartbeat(.answers)),
     ]
@@ -143,7 +147,7 @@ func balancedPartition(order: Int) {
     // Node a answers in the turns whose digit in base 3 is 0.
     let turns = [order % 3, order / 3 % 3, order / 9, 1].map { $0 == 0 }
     for step in 0..<60 {
-        let time = 5_000 + Double(step) * 1_000
+        let time = 5_000 + Milliseconds(step) * 1_000
         let small: NodeSignal.Answer = .members(["a": .up, "b": .silent, "c": .silent])
         observer.take(
             NodeSignal(
@@ -158,7 +162,7 @@ func balancedPartition(order: Int) {
 
 @Test("a node that is the only one to answer, and misses the others, proves nothing about them")
 func lastSurvivor() {
-    let alone: Answers = (5..<14).map { ("", Double($0) * 1_000, .members(["a": .up, "b": .gone, "c": .gone])) }
+    let alone: Answers = (5..<14).map { ("", Milliseconds($0) * 1_000, .members(["a": .up, "b": .gone, "c": .gone])) }
     #expect(observer(after: alone, isBalanced: true).states == [.minority, .unknown, .unknown])
 }
 
@@ -180,7 +184,7 @@ func shrunkenCluster() {
     var observer = ClusterObserver.asking
     let lists: [[String: NodeSignal.Reach]] = [["a": .up, "b": .up], ["a": .up, "b": .gone], ["a": .up]]
     for (step, list) in lists.enumerated() {
-        let time = Double(step) * 9_000
+        let time = Milliseconds(step) * 9_000
         observer.take(
             NodeSignal(node: "a", from: time - (step == 1 ? 8_000 : 0), to: time, answer: .list(list, drained: [])))
     }
@@ -194,14 +198,14 @@ func manyElections() {
     var timeline = ClusterTimeline(now: 1_000, wallClock: 0)
     timeline.events =
         [.init(at: 0, kind: .nodeDown, node: "a")]
-        + (1...500).map { .init(at: Double($0), kind: .leaderElected, node: "b", queue: "q") }
+        + (1...500).map { .init(at: Milliseconds($0), kind: .leaderElected, node: "b", queue: "q") }
     log.merge(timeline)
     #expect(log.events.first?.kind == .nodeDown && log.events.count == ClusterLog.maxEvents && log.hasDroppedEvents)
 }
 
 @Test("a link is cut if its two ends keep missing each other while the third node reaches both")
 func cutLink() {
-    let rounds: Answers = [5_000.0, 8_000].flatMap { time -> Answers in
+    let rounds: Answers = [Milliseconds(5_000), 8_000].flatMap { time -> Answers in
         [
             ("a", time, .members(["a": .up, "b": .silent, "c": .up])),
             ("b", time, .members(["a": .silent, "b": .up, "c": .up])),
@@ -256,7 +260,9 @@ func lateQuestion() {
 
 @Test("a queue that is deleted while a node is away has not lost its leader")
 func deletedInOutage() {
-    let missed: Answers = [1_000.0, 2_000].map { ("a", $0, .list(["a": .up, "b": .up, "c": .gone], drained: [])) }
+    let missed: Answers = [Milliseconds(1_000), 2_000].map {
+        ("a", $0, .list(["a": .up, "b": .up, "c": .gone], drained: []))
+    }
     var observer = observer(after: [("c", 500, .heartbeat(.refused))] + missed)
     var queue = QueueInfo(vhost: "/", name: "q")
     queue.type = "quorum"

@@ -123,7 +123,7 @@ struct MonitorRig {
         case .channels: return .channels(Page(whole: []))
         case .detail(let target): return .detail(Detail(target: target))
         case .timeline(let watched):
-            return .timeline(ClusterTimeline(now: now / .milliseconds(1), wallClock: 0), watching: watched)
+            return .timeline(ClusterTimeline(now: Milliseconds(now), wallClock: 0), watching: watched)
         case .leadership(let ids):
             return .leadership(
                 ids.compactMap { id in queues.first { $0.id == id }.map { QueueLeadership($0) } }, of: ids)

@@ -166,7 +166,7 @@ import WarrenReports
         arguments: [([10.0], false), ([70], true), ([130, 110, 90, 70], false), ([320, 300, 280, 260], true)])
     mutating func freezes(secondsAgo: [Double], isSafe: Bool) {
         tell(
-            secondsAgo.map { 1_000_000 - $0 * 1_000 }.flatMap { end in
+            secondsAgo.map { Milliseconds(seconds: 1_000 - $0) }.flatMap { end in
                 [
                     .init(at: end - 8_000, kind: .nodeDown, node: "e", state: .silent),
                     .init(at: end, kind: .nodeServing, node: "e", state: .running),

@@ -7,10 +7,10 @@ import WarrenManagementModel
 /// Two nodes and one queue. Each node publishes ten times a second while `works` says so; `arrives` counts a message's
 /// deliveries.
 private func reading(
-    until end: Double, works: (_ node: Int, _ time: Double) -> Bool, arrives: (Int) -> Int = { _ in 1 }
+    until end: Milliseconds, works: (_ node: Int, _ time: Milliseconds) -> Bool, arrives: (Int) -> Int = { _ in 1 }
 ) -> ProbeReading {
     var ledger = ProbeLedger(QueueID(vhost: "/", name: "p"), nodes: ["a", "b"], queues: ["p.1"], at: 0)
-    for time in stride(from: 0, through: end, by: 100) {
+    for time in stride(from: 0, through: end.count, by: 100).map({ Milliseconds($0) }) {
         for node in 0..<2 where works(node, time) {
             let number = ledger.publish()
             ledger.confirm(number, on: .init(node: node, queue: 0), at: time)

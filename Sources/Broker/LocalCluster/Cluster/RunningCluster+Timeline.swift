@@ -179,7 +179,7 @@ extension RunningCluster: TimelineRecording {
         guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
         let isSameLeader =
             earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
-        return isSameLeader && event.at - earlier.at < sameLossMilliseconds
+        return isSameLeader && event.at - earlier.at < sameLossSpan
     }
 
     /// Derives `available` and `unavailable` events for unreplicated classic queues from the events of their home node.
@@ -213,7 +213,7 @@ extension RunningCluster: TimelineRecording {
     }
 
     /// Reports of a lost leader that are less than this far apart refer to the same loss.
-    private static let sameLossMilliseconds = 5_000.0
+    private static let sameLossSpan: Milliseconds = 5_000
 }
 
 extension LocalNode {

@@ -90,9 +90,9 @@ extension ConsoleState {
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
         past.finishPendingMoment()
         let monitorStart = monitor.wallClock
-        let millisecondsSinceStart = (time - monitorStart) * 1_000
+        let sinceStart = Milliseconds(seconds: time - monitorStart)
         // This turns a time before the start into zero, so the guard below checks for such a time separately.
-        let targetTime = Duration(recorded: millisecondsSinceStart)
+        let targetTime = Duration(recorded: sinceStart)
         guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
             return false
         }

@@ -21,9 +21,9 @@ package struct DemoStory {
     private static let patience = Duration.seconds(300)
     /// How long to collect data for the charts before printing the overview.
     private static let timeBeforeOverview = Duration.seconds(15)
-    /// How much of the timeline the printed screen shows before and after the crash, in milliseconds.
-    private static let timeBeforeCrash = 3_000.0
-    private static let timeAfterCrash = 6_000.0
+    /// How much of the timeline the printed screen shows before and after the crash.
+    private static let timeBeforeCrash: Milliseconds = 3_000
+    private static let timeAfterCrash: Milliseconds = 6_000
     /// The minimum cluster size for the step that crashes a node. A smaller cluster would lose its majority.
     private static let minNodesForCrash = 3
     private static let newQueue = QueueID(vhost: "/", name: "reports")
@@ -115,9 +115,9 @@ package struct DemoStory {
         say("✓ \(node) is back, and every queue has all its members")
     }
 
-    /// Waits until the cluster's timeline has advanced by this many milliseconds.
-    private func watchTimeline(for milliseconds: Double) async throws {
-        let end = console.state.monitor.clusterLog.now + milliseconds
+    /// Waits until the cluster's timeline has advanced by this time.
+    private func watchTimeline(for span: Milliseconds) async throws {
+        let end = console.state.monitor.clusterLog.now + span
         try await console.wait { $0.monitor.clusterLog.now >= end }
     }
 }

@@ -1,14 +1,14 @@
 package import WarrenManagementModel
 
-/// A node with its state. Times are milliseconds on the clock of its ``ClusterLog``.
+/// A node with its state. Times are on the clock of its ``ClusterLog``.
 package struct ClusterNode: Hashable, Sendable, Codable {
     /// The node's full name, such as `rabbit@mq-1`.
     package var name: String
     package var state: NodeState
     /// The state has lasted at least since this time; nil if no event shows when it began.
-    package var since: Double?
+    package var since: Milliseconds?
     /// The earliest time at which the state may have begun; nil if the node was already in it when first seen.
-    package var notBefore: Double?
+    package var notBefore: Milliseconds?
     /// If only one peer reports this state, the name of that peer. This node may then be healthy, and merely cut off
     /// from that peer. Empty if the peer is an unknown node behind a load balancer. Nil if there is other evidence.
     package var seenFrom: String?
@@ -35,8 +35,8 @@ package struct Cluster: Hashable, Sendable, Codable {
     package struct Contact: Hashable, Sendable, Codable {
         /// The result of the last heartbeat; nil if the console has no address for the node.
         package var heartbeat: Heartbeat?
-        /// How long the last heartbeat took, milliseconds.
-        package var replyTime = 0.0
+        /// How long the last heartbeat took.
+        package var replyTime: Milliseconds = 0
         /// Whether this node can reach each peer, by the peer's name. A peer that it has not reported on has no entry.
         package var reaches: [String: Bool] = [:]
     }

@@ -24,7 +24,7 @@ extension ClusterLog {
         queueExcerpt.leaderlessAt = queue.leaderlessAt
         guard let track = queue.track else { return queueExcerpt }
         let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
-        let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
+        let repeatFrom = earlierEnd.map { $0 - ConfirmTrack.width * Self.repeatedBuckets }
         // An excerpt's confirms must be consecutive. So start after the last bucket that was not recorded, or that is
         // from before `repeatFrom`.
         let lastSkipped = track.buckets.indices.last { index in

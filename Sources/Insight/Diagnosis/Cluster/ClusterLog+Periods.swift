@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 extension ClusterLog {
     /// A time during which a node, link or queue was unhealthy, or nothing was observed. Its start and end are known
-    /// only to lie between two polls. Times are milliseconds.
+    /// only to lie between two polls.
     package struct Period: Hashable, Sendable {
         /// The event that began the period.
         package let begin: ClusterTimeline.Event
@@ -13,20 +13,20 @@ extension ClusterLog {
         /// election. Nil for a link.
         package internal(set) var state: NodeState?
         /// The time from which the period has certainly lasted.
-        package internal(set) var from: Double
+        package internal(set) var from: Milliseconds
         /// The time until which the period has certainly lasted. It may equal ``from``.
-        package internal(set) var until: Double
+        package internal(set) var until: Milliseconds
 
         /// Whether the period had already begun when its node, link or queue was first seen.
         package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
-        package var minLength: Double { max(0, until - from) }
+        package var minLength: Milliseconds { max(0, until - from) }
         /// Nil if the period's beginning or its end was not seen.
-        package var maxLength: Double? {
+        package var maxLength: Milliseconds? {
             guard let end, end.state != .unknown, !isBeginUnknown else { return nil }
             return end.at - begin.earliest
         }
 
-        init(_ begin: Event, _ state: NodeState?, until: Double) {
+        init(_ begin: Event, _ state: NodeState?, until: Milliseconds) {
             self.begin = begin
             self.state = state
             from = begin.at
@@ -130,7 +130,7 @@ extension ClusterLog {
 
 extension ClusterTimeline.Event {
     /// The earliest time at which the event may have happened.
-    package var earliest: Double { notBefore ?? at }
+    package var earliest: Milliseconds { notBefore ?? at }
 
     /// The nodes at the two ends of the link that the event is about; nil if it is not about a link.
     package var link: Set<String>? { if case .link(let one, let other, _)? = fault { [one, other] } else { nil } }

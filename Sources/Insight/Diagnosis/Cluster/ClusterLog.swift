@@ -11,11 +11,11 @@ package import WarrenManagementModel
 /// let incident = log.incidents.last
 /// ```
 package struct ClusterLog: Hashable, Sendable {
-    /// How long confirms are kept, in milliseconds. This is twice as long as an endpoint keeps them, so that nothing is
-    /// lost between responses.
-    static let span = Double(ClusterTimeline.secondsMax) * 2_000
-    /// The longest span of confirms in a frozen copy of the log, in milliseconds.
-    private static let frozenSpan = 2 * span
+    /// How long confirms are kept. This is twice as long as an endpoint keeps them, so that nothing is lost between
+    /// responses.
+    static let span = Milliseconds(seconds: Double(ClusterTimeline.secondsMax)) * 2
+    /// The longest span of confirms in a frozen copy of the log.
+    private static let frozenSpan = span * 2
     static let maxEvents = 400
     /// The number of leader changes that are kept for each queue.
     static let maxLeaders = 100
@@ -39,16 +39,16 @@ package struct ClusterLog: Hashable, Sendable {
         package var leaders: [Leadership] = []
         /// When a poll last showed the queue without a leader; 0 if its leader is merely unknown. Nil if it has a
         /// leader, or if the log is not built from polls. See ``ClusterTimeline/Queue/leaderlessAt``.
-        package var leaderlessAt: Double?
+        package var leaderlessAt: Milliseconds?
         /// Set only in a copy of the log that was frozen to keep an incident on the screen. Such a copy stops recording
         /// confirms once `track` is full, and this is the time of the first confirm after that.
-        var recoveredAt: Double?
+        var recoveredAt: Milliseconds?
 
         /// Whether several nodes hold the queue's contents.
         package var isReplicated: Bool { type != .classic || members.count > 1 }
         /// Whether it is uncertain that the queue has no leader: the polls name none, but no recent one has shown the
         /// queue to be leaderless either.
-        package func isLeaderUnknown(at now: Double) -> Bool {
+        package func isLeaderUnknown(at now: Milliseconds) -> Bool {
             guard let leaderlessAt else { return false }
             let wasNeverSeenLeaderless = leaderlessAt == 0
             return wasNeverSeenLeaderless || now - leaderlessAt > ClusterLog.maxLeaderlessAge
@@ -64,12 +64,12 @@ package struct ClusterLog: Hashable, Sendable {
     /// One entry in the history of a queue's leaders: the time from which a node was the leader. `leader` is nil if the
     /// queue had none.
     package struct Leadership: Hashable, Sendable {
-        package var from: Double
+        package var from: Milliseconds
         package var leader: String?
     }
 
-    /// The time of the cluster's latest response, in milliseconds.
-    package private(set) var now: Double = 0
+    /// The time of the cluster's latest response.
+    package private(set) var now: Milliseconds = 0
     /// The wall-clock time at ``now``, in seconds since 1970.
     package private(set) var wallClock: Double = 0
     package var cluster = Cluster()
@@ -83,10 +83,10 @@ package struct ClusterLog: Hashable, Sendable {
     package private(set) var hasDroppedEvents = false
     /// The message counts of the test clients that Warren runs against the cluster; nil if none are running.
     package var clients: ClusterTimeline.Clients?
-    /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
-    package var precision = Double(ClusterTimeline.bucketMilliseconds)
+    /// The precision of the times: the width of a bucket, or the polling interval.
+    package var precision = Milliseconds(ClusterTimeline.bucketMilliseconds)
     /// The time of the first poll, before which nothing is known. Nil if the broker records its timeline itself.
-    private var firstPoll: Double?
+    private var firstPoll: Milliseconds?
     /// Whether the log is built from polls. Its `clients` are then those of the probe, the console's own test traffic.
     package private(set) var isPolled = false
     /// Short for `cluster.nodes`.
@@ -127,7 +127,7 @@ package struct ClusterLog: Hashable, Sendable {
     /// If `answer` does not reach back to the previous timeline, records the time between them as unobserved, and then
     /// the state in which each node was found. Call this before merging `answer`.
     package mutating func noteGap(before answer: ClusterTimeline) {
-        let timelineStart = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
+        let timelineStart = answer.now - Milliseconds(seconds: Double(ClusterTimeline.secondsMax))
         let previousTimelineEnd = now
         let hasPreviousTimeline = previousTimelineEnd > 0
         guard hasPreviousTimeline, previousTimelineEnd < timelineStart else { return }
@@ -165,8 +165,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// Moves the log's clock to `time`, in milliseconds.
-    mutating func advance(to time: Double, wallClock: Double) {
+    /// Moves the log's clock to `time`.
+    mutating func advance(to time: Milliseconds, wallClock: Double) {
         now = time
         self.wallClock = wallClock
         // A poll counts as the first one only if it has shown a node or a queue, so keep moving the time until then.
@@ -305,12 +305,12 @@ package struct ClusterLog: Hashable, Sendable {
 
     /// The time of the first poll of `queue`, or of the nodes if `queue` is nil. Returns nil if the broker records its
     /// timeline itself.
-    package func knownSince(_ queue: Queue? = nil) -> Double? {
+    package func knownSince(_ queue: Queue? = nil) -> Milliseconds? {
         guard let firstPoll else { return nil }
         guard let queueFirstSeenAt = queue?.leaders.first?.from else { return firstPoll }
         return max(firstPoll, queueFirstSeenAt)
     }
 
     /// Wall-clock time of a recorded time, seconds since 1970.
-    package func wallClock(at time: Double) -> Double { wallClock - (now - time) / 1000 }
+    package func wallClock(at time: Milliseconds) -> Double { wallClock - (now - time).inSeconds }
 }

@@ -17,12 +17,12 @@ extension ClusterObserver {
         /// The last report about the queue.
         var report: QueueLeadership
         /// The report was true at some moment within this range.
-        var reportedAt: ClosedRange<Double>
+        var reportedAt: ClosedRange<Milliseconds>
         var status = Status.unknown
         /// When the status was last confirmed.
-        var seenAt: Double?
+        var seenAt: Milliseconds?
         /// When the queue was last seen to have a leader.
-        var ledAt: Double?
+        var ledAt: Milliseconds?
         /// The last known leader, and its term.
         var leader: (node: String, term: Int?)?
         /// Whether the last event that was logged for this queue says that it has no leader.
@@ -33,9 +33,9 @@ extension ClusterObserver {
         /// How many reports in a row have named no leader.
         var leaderlessReports = 0
         /// The newest Raft term: its number, when it was last seen, and the time range in which it began, if known.
-        var term: (number: Int, seenAt: Double, began: ClosedRange<Double>?)?
+        var term: (number: Int, seenAt: Milliseconds, began: ClosedRange<Milliseconds>?)?
         /// The end of the leader's log in a recent report. The members must have reached it after `maxWriteTime`.
-        var logMark: (index: Int?, at: Double)?
+        var logMark: (index: Int?, at: Milliseconds)?
     }
 
     /// A member with a working disk has written an entry this long after its leader got it.
@@ -77,7 +77,7 @@ extension ClusterObserver {
 
     /// Records the reported leaders and members of some queues, and starts to watch those that are new. A report that
     /// may be out of date is ignored. `from` is when the request was sent.
-    package mutating func record(_ reports: [QueueLeadership], from: Double) {
+    package mutating func record(_ reports: [QueueLeadership], from: Milliseconds) {
         let isFromCurrentObservation = from >= observationLostAt
         // While a load balancer leads to nodes that contradict each other, no list can be trusted.
         guard isFromCurrentObservation, !cluster.isDivided else { return }
@@ -99,7 +99,9 @@ extension ClusterObserver {
 
     /// Whether an entry of a list can be trusted. It may be out of date if the list was stalled, or was requested soon
     /// after a change.
-    private func isCurrent(_ report: QueueLeadership, requestedAt from: Double, replacing queue: WatchedQueue) -> Bool {
+    private func isCurrent(_ report: QueueLeadership, requestedAt from: Milliseconds, replacing queue: WatchedQueue)
+        -> Bool
+    {
         // The entry may be up to `listAge` old, and must not replace a report that could be newer.
         let isNewerThanLastReport = from - Self.listAge >= queue.reportedAt.lowerBound
         let wasStalled = log.now - from >= Self.maxListDelay
@@ -114,7 +116,7 @@ extension ClusterObserver {
     }
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
-    package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
+    package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Milliseconds) {
         guard let index = queues.firstIndex(where: { $0.report.id == id }) else { return }
         let isUpToDate = from >= observationLostAt && from >= queues[index].reportedAt.lowerBound
         guard isUpToDate else { return }
@@ -151,7 +153,7 @@ extension ClusterObserver {
 
     /// Logs an event for each node that has come back, once its members of all watched queues have caught up.
     /// `from` is when the report was requested.
-    private mutating func logCaughtUpNodes(in report: QueueLeadership, from: Double) {
+    private mutating func logCaughtUpNodes(in report: QueueLeadership, from: Milliseconds) {
         for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
             let queuesWithMemberStatuses = queues.filter { !$0.report.replicas.isEmpty }
             let hostedQueues = queuesWithMemberStatuses.filter { $0.report.members.contains(node) }
@@ -162,7 +164,7 @@ extension ClusterObserver {
     }
 
     /// Makes `report` the queue's latest one. `from` is the earliest time that its contents may date from.
-    private mutating func store(_ report: QueueLeadership, at index: Int, validFrom from: Double) {
+    private mutating func store(_ report: QueueLeadership, at index: Int, validFrom from: Milliseconds) {
         queues[index].leaderlessReports = report.leader == nil ? queues[index].leaderlessReports + 1 : 0
         queues[index].report = report
         queues[index].reportedAt = from...max(from, log.now)
@@ -171,7 +173,7 @@ extension ClusterObserver {
     /// Records the Raft terms of the watched queues, and between which times each term rose. This dates an election,
     /// because a member raises the term when it becomes a candidate, and wins within milliseconds (Ongaro, "Consensus:
     /// Bridging Theory and Practice", §9.6). `from` is when the request was sent.
-    package mutating func record(terms: [QueueID: Int], from: Double) {
+    package mutating func record(terms: [QueueID: Int], from: Milliseconds) {
         for (index, queue) in queues.enumerated() {
             let highestKnownTerm = queue.term?.number ?? 0
             guard let number = terms[queue.report.id], number >= highestKnownTerm else { continue }
@@ -196,7 +198,7 @@ extension ClusterObserver {
     private struct Judgement {
         var status: WatchedQueue.Status
         var cause: ClusterNode?
-        var seenAt: Double?
+        var seenAt: Milliseconds?
     }
 
     /// Determines a queue's status from its last report and the states of its nodes. If too many of those nodes are
@@ -360,7 +362,8 @@ extension ClusterObserver {
         let old = queue
         // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
         // report named may have been elected and lost in between.
-        let unobservedFor: Double = if let earlier = old.seenAt, let later = new.seenAt { later - earlier } else { 0 }
+        let unobservedFor: Milliseconds =
+            if let earlier = old.seenAt, let later = new.seenAt { later - earlier } else { 0 }
         let mayBeAnotherLoss = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
@@ -400,7 +403,7 @@ extension ClusterObserver {
         // If a node caused the change, the event takes that node's times. Otherwise the change happened between the
         // last confirmation of the old status and the latest report.
         let notAfter = new.cause?.since ?? old.reportedAt.upperBound
-        let notBefore: Double? = if let cause = new.cause { cause.notBefore } else { old.seenAt }
+        let notBefore: Milliseconds? = if let cause = new.cause { cause.notBefore } else { old.seenAt }
         let formerLeader = old.leader?.node ?? report.leader ?? report.members.first ?? ""
         return Event(
             at: notAfter, notBefore: notBefore, kind: report.isReplicated ? .leaderLost : .unavailable,
@@ -451,7 +454,7 @@ extension ClusterObserver {
     }
 
     /// The earliest time at which a queue may have lost its leader; nil if that is not known.
-    private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Double? {
+    private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Milliseconds? {
         // The queue already had no leader before its status became unknown. It may not have had one since, so the loss
         // cannot be dated.
         if old.isLoggedAsLeaderless, old.status == .unknown { return nil }

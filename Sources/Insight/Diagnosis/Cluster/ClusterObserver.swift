@@ -1,7 +1,7 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// Builds the ``ClusterLog`` of a cluster that records no timeline itself, from the responses of its nodes. It has no
-/// clock and no sockets, so the same responses always give the same log. Times are milliseconds on the monitor's clock.
+/// clock and no sockets, so the same responses always give the same log. Times are on the monitor's clock.
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
@@ -10,7 +10,7 @@ package struct ClusterObserver: Sendable {
     private static let lifetime: Milliseconds = 20_000
     /// How long a node is trusted not to have been wiped, after it last proved that it has its data by running a queue
     /// member or by listing its peers.
-    private static let dataProofLifetime: Milliseconds = 2 * lifetime
+    private static let dataProofLifetime: Milliseconds = lifetime * 2
     /// The extra time that is added to ``lifetime`` while the broker's lists are stalled by a silent node, because a
     /// report then takes up to 24 s.
     private static let stalledListAllowance: Milliseconds = 8_000
@@ -36,43 +36,43 @@ package struct ClusterObserver: Sendable {
     private static let cutLinkLifetime: Milliseconds = 5_000
 
     package internal(set) var log = ClusterLog(isPolled: true)
-    /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
-    package var nodeListInterval = 0.0
+    /// The time between two readings of the list of nodes, if the nodes are not polled individually.
+    package var nodeListInterval: Milliseconds = 0
     /// The time that is added to a timeout, so that it does not run out merely because one list of nodes is missed.
-    private var pollingAllowance: Double { 2 * nodeListInterval }
+    private var pollingAllowance: Milliseconds { nodeListInterval * 2 }
     var queues: [WatchedQueue] = []
     /// The nodes that were unavailable, and that still have a member of a watched queue that is behind its leader.
     var catchingUp: Set<String> = []
     /// When the last unobserved period was declared. Answers to requests that were sent before then are ignored,
     /// because the console may have been suspended in between.
-    private(set) var observationLostAt = -Double.infinity
+    private(set) var observationLostAt = -Milliseconds.infinity
 
     private var evidence = NodeEvidence()
     /// The last known state of each node. `at` is the time of the latest evidence for that state, and `evaluatedAt` is
     /// when that evidence was evaluated.
-    private(set) var lastSeen: [String: (state: NodeState, at: Double, evaluatedAt: Double)] = [:]
+    private(set) var lastSeen: [String: (state: NodeState, at: Milliseconds, evaluatedAt: Milliseconds)] = [:]
     /// For each node that has stopped running, when it was last seen running. A node that was never seen running has no
     /// entry.
-    private(set) var lastRunningAt: [String: Double] = [:]
+    private(set) var lastRunningAt: [String: Milliseconds] = [:]
     /// For each node, the last time at which it was seen serving clients. It is recorded only when the console loses
     /// contact with all nodes.
-    private var servedUntil: [String: Double] = [:]
+    private var servedUntil: [String: Milliseconds] = [:]
     /// When each node started according to its uptime, and when that uptime was requested.
-    private var uptimeReadings: [String: (startedAt: Double, requestedAt: Double)] = [:]
+    private var uptimeReadings: [String: (startedAt: Milliseconds, requestedAt: Milliseconds)] = [:]
     /// For each cut link, the time of the latest evidence of the cut, and when that evidence was last evaluated.
-    private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, evaluatedAt: Double)] = [:]
+    private var cutLinks: [NodeEvidence.Pair: (seenAt: Milliseconds, evaluatedAt: Milliseconds)] = [:]
     /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
-    private var joining: [String: Double] = [:]
+    private var joining: [String: Milliseconds] = [:]
     /// When the last answer from any node arrived. Nil before the first answer, and after the nodes have been silent
     /// for longer than ``maxSilence``.
-    private var heardAt: Double?
+    private var heardAt: Milliseconds?
     /// The time until which the cluster was certainly observed. It can be before `heardAt`, because a slow response may
     /// contain data from long before it arrived.
-    private var observedUntil = 0.0
+    private var observedUntil: Milliseconds = 0
     /// How the last request failed, if one has failed since the last answer.
     private var failure: Heartbeat?
-    private var judgedAt = 0.0
-    private var stateChangedAt: Double?
+    private var judgedAt: Milliseconds = 0
+    private var stateChangedAt: Milliseconds?
 
     package init() {}
 
@@ -85,7 +85,7 @@ package struct ClusterObserver: Sendable {
     }
 
     /// When a node last answered differently than before, or changed its state; nil if neither has happened.
-    package var changedAt: Double? { [evidence.changedAt, stateChangedAt].compactMap { $0 }.max() }
+    package var changedAt: Milliseconds? { [evidence.changedAt, stateChangedAt].compactMap { $0 }.max() }
 
     /// Whether a list of nodes comes from a node that has left the cluster.
     package func isStray(_ answer: NodeSignal.Answer) -> Bool {
@@ -100,9 +100,9 @@ package struct ClusterObserver: Sendable {
     /// Call this before recording each answer, and before reading the log.
     ///
     /// - Parameters:
-    ///   - now: Milliseconds on the monitor's clock.
+    ///   - now: The time on the monitor's clock.
     ///   - wallClock: Seconds since 1970.
-    package mutating func advance(to now: Double, wallClock: Double) {
+    package mutating func advance(to now: Milliseconds, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
         if let heardAt, now - heardAt > Self.maxSilence + pollingAllowance { beginUnobservedPeriod() }
         if now - judgedAt >= Self.judgingInterval { judge() }
@@ -113,7 +113,7 @@ package struct ClusterObserver: Sendable {
     package mutating func recordResponse() { recordResponse(ofTime: log.now) }
 
     /// Records that a response has just arrived. `time` is the moment that its contents are known to describe.
-    private mutating func recordResponse(ofTime time: Double) {
+    private mutating func recordResponse(ofTime time: Milliseconds) {
         observedUntil = max(observedUntil, time)
         heardAt = log.now
         failure = nil
@@ -199,7 +199,7 @@ package struct ClusterObserver: Sendable {
         log.cluster.hasAllNodes = hasAllNodes
     }
 
-    private func unknownVerdict(since: Double, _ evidence: String) -> NodeEvidence.Verdict {
+    private func unknownVerdict(since: Milliseconds, _ evidence: String) -> NodeEvidence.Verdict {
         NodeEvidence.Verdict(state: .unknown, since: since, seenAt: since, evidence: evidence)
     }
 
@@ -233,7 +233,7 @@ package struct ClusterObserver: Sendable {
         for (name, uptime) in uptimes.sorted(by: <) {
             guard let node = cluster[name], node.isServing else { continue }
             // The uptime was measured before the answer arrived, so the node started no later than this.
-            let startedAt = signal.to - Double(uptime)
+            let startedAt = signal.to - Milliseconds(uptime)
             // The reading is dated by its request, because the node may have stopped while the answer was on its way.
             let reading = (startedAt: startedAt, requestedAt: signal.from)
             guard let previous = uptimeReadings.updateValue(reading, forKey: name) else { continue }
@@ -248,7 +248,9 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Logs the restart of a node. `lastSeenAt` is when its uptime was last read before the restart.
-    private mutating func logRestart(of node: ClusterNode, startedAt: Double, lastSeenAt: Double, noticedAt: Double) {
+    private mutating func logRestart(
+        of node: ClusterNode, startedAt: Milliseconds, lastSeenAt: Milliseconds, noticedAt: Milliseconds
+    ) {
         // The node was down at some time between `servedAt`, when it was last seen before the restart, and `backAt`,
         // when it was first seen after it.
         let servedBeforeStart = servedUntil[node.name].flatMap { $0 < startedAt ? $0 : nil }
@@ -260,7 +262,7 @@ package struct ClusterObserver: Sendable {
 
     /// Whether the log already has an outage of a node that accounts for its start at `start`. `lastSeenAt` is when its
     /// uptime was last read before the restart.
-    private func hasLoggedOutage(of name: String, startedAt start: Double, lastSeenAt: Double) -> Bool {
+    private func hasLoggedOutage(of name: String, startedAt start: Milliseconds, lastSeenAt: Milliseconds) -> Bool {
         // The outage may be dated shortly after the start, because the node may already have been starting when a poll
         // first missed it. That allowance is not made if the restart may have happened while nothing was observed.
         let wasObservationInterrupted = lastSeenAt < observationLostAt
@@ -286,7 +288,7 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Updates the state of one node. Without new evidence, it keeps its state until that becomes doubtful.
-    private mutating func judge(_ node: ClusterNode, at now: Double) {
+    private mutating func judge(_ node: ClusterNode, at now: Milliseconds) {
         let lastSeenAt = lastSeen[node.name]?.at ?? -.infinity
         let wasServing = lastSeen[node.name]?.state.isServing ?? true
         var verdict = evidence.verdict(on: node, lastSeenAt: lastSeenAt, wasServing: wasServing, in: cluster)
@@ -302,7 +304,7 @@ package struct ClusterObserver: Sendable {
 
     /// Returns `verdict`, except that a node that has just joined the cluster counts as starting rather than down. This
     /// ends once the node serves, or after ``maxJoinTime``.
-    private mutating func allowForJoining(_ verdict: NodeEvidence.Verdict?, on node: ClusterNode, at now: Double)
+    private mutating func allowForJoining(_ verdict: NodeEvidence.Verdict?, on node: ClusterNode, at now: Milliseconds)
         -> NodeEvidence.Verdict?
     {
         guard let joinedAt = joining[node.name] else { return verdict }
@@ -316,7 +318,7 @@ package struct ClusterObserver: Sendable {
 
     /// Whether a proposed change of a node's state should be ignored, because its evidence is older than what is
     /// already known. `lastSeenAt` is the time of the latest evidence for the node's last known state.
-    private func isOutdated(_ verdict: NodeEvidence.Verdict, on node: ClusterNode, lastSeenAt: Double) -> Bool {
+    private func isOutdated(_ verdict: NodeEvidence.Verdict, on node: ClusterNode, lastSeenAt: Milliseconds) -> Bool {
         // Keeping the state is not a change, and a change to `unknown` makes no claim that could be out of date.
         guard verdict.state != node.state, verdict.state != .unknown else { return false }
         // Evidence from before the current state began cannot end it, unless that state is merely `unknown`.
@@ -330,7 +332,7 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
-    private func reasonToDoubt(_ node: ClusterNode, at now: Double) -> String? {
+    private func reasonToDoubt(_ node: ClusterNode, at now: Milliseconds) -> String? {
         guard let lastSighting = lastSeen[node.name] else { return nil }
         let timeWithoutEvidence = now - lastSighting.evaluatedAt
         // If a peer has lost its majority since this node was last seen, the reason may be that this node has failed.
@@ -459,7 +461,7 @@ package struct ClusterObserver: Sendable {
 
     /// Logs the links that are newly cut and those that are no longer cut, and then updates what is known about the
     /// cluster as a whole.
-    private mutating func judgeLinks(at now: Double) {
+    private mutating func judgeLinks(at now: Milliseconds) {
         let servingNodes = cluster.nodes.filter(\.isServing).map(\.name)
         let currentCuts = evidence.cutLinks(in: cluster, at: now)
         let previousCuts = cutLinks
@@ -475,7 +477,7 @@ package struct ClusterObserver: Sendable {
 
     /// Notes the evidence of a cut link, and logs an event if the cut is new.
     private mutating func recordCut(
-        of pair: NodeEvidence.Pair, _ times: (since: Double, seenAt: Double), at now: Double
+        of pair: NodeEvidence.Pair, _ times: (since: Milliseconds, seenAt: Milliseconds), at now: Milliseconds
     ) {
         let previousCut = cutLinks[pair]
         cutLinks[pair] = (seenAt: max(times.seenAt, previousCut?.seenAt ?? 0), evaluatedAt: now)
@@ -485,7 +487,7 @@ package struct ClusterObserver: Sendable {
         let since = max(times.since, previousEvent?.at ?? 0)
         // If the link was never seen to work, the event says only that it was already cut. A negative `workedAt` does
         // not count, because it is an estimate that lies before the start of the monitor's clock.
-        var notBefore: Double?
+        var notBefore: Milliseconds?
         if let workedAt = evidence.links[pair]?.workedAt, workedAt >= 0 { notBefore = min(workedAt, since) }
         log.append(
             Event(
@@ -496,8 +498,8 @@ package struct ClusterObserver: Sendable {
     /// Handles a cut link once the evidence no longer shows the cut. The link is logged as healed if it is seen to
     /// work. It is logged as unknown if one of its nodes has stopped serving, or after ``cutLinkLifetime``.
     private mutating func endCutIfOver(
-        of pair: NodeEvidence.Pair, _ times: (seenAt: Double, evaluatedAt: Double), servingNodes: [String],
-        at now: Double
+        of pair: NodeEvidence.Pair, _ times: (seenAt: Milliseconds, evaluatedAt: Milliseconds), servingNodes: [String],
+        at now: Milliseconds
     ) {
         let areBothServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
         let works = areBothServing && evidence.isConfirmed(pair, at: now)
@@ -511,7 +513,7 @@ package struct ClusterObserver: Sendable {
     }
 
     /// Copies what the evidence shows about the cluster as a whole into the log, and logs a new split brain.
-    private mutating func updateClusterFindings(servingNodes: [String], at now: Double) {
+    private mutating func updateClusterFindings(servingNodes: [String], at now: Milliseconds) {
         var cluster = cluster
         cluster.cutLinks = cutLinks.keys.sorted().map { FaultState.Link(between: [$0.one, $0.other], isCut: true) }
         cluster.hasAllNodes = evidence.listedAt != nil

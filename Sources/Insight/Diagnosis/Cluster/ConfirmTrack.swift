@@ -1,33 +1,33 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// The confirms of one watched queue over time, in consecutive buckets. A bucket is nil if it was not recorded, and 0
 /// if nothing was confirmed.
 package struct ConfirmTrack: Hashable, Sendable {
-    /// Time of the beginning of the first bucket, milliseconds.
-    package private(set) var start: Double
+    /// Time of the beginning of the first bucket.
+    package private(set) var start: Milliseconds
     /// Confirms in each bucket; nil if nothing was recorded.
     package private(set) var buckets: [Int?]
     /// Time of the last confirm, even if its bucket was dropped.
-    package private(set) var lastConfirm: Double?
+    package private(set) var lastConfirm: Milliseconds?
 
-    /// The length of one bucket, in milliseconds.
-    package static let width = Double(ClusterTimeline.bucketMilliseconds)
+    /// The length of one bucket.
+    package static let width = Milliseconds(ClusterTimeline.bucketMilliseconds)
 
-    package var end: Double { start + Double(buckets.count) * Self.width }
+    package var end: Milliseconds { start + Self.width * Double(buckets.count) }
 
-    init(start: Double, confirms: [Int]) {
+    init(start: Milliseconds, confirms: [Int]) {
         self.start = start
         buckets = confirms
         noteLastConfirm()
     }
 
-    /// Merges newer buckets, and then drops the oldest ones so that the track covers at most `span` milliseconds. A
-    /// newer count replaces that of the same bucket, which may have been incomplete.
-    mutating func merge(start newStart: Double, confirms: [Int], keeping span: Double) {
+    /// Merges newer buckets, and then drops the oldest ones so that the track covers at most `span`. A newer count
+    /// replaces that of the same bucket, which may have been incomplete.
+    mutating func merge(start newStart: Milliseconds, confirms: [Int], keeping span: Milliseconds) {
         guard !confirms.isEmpty else { return }
         let position = ((newStart - start) / Self.width).rounded()
         // Start the track over if the new buckets begin before its start, or more than `span` after its end.
-        let beginsWithinSpan = position * Self.width <= Double(buckets.count) * Self.width + span
+        let beginsWithinSpan = Self.width * position <= Self.width * Double(buckets.count) + span
         guard position >= 0, beginsWithinSpan, !buckets.isEmpty else {
             start = newStart
             buckets = confirms
@@ -43,15 +43,15 @@ package struct ConfirmTrack: Hashable, Sendable {
         let excess = buckets.count - Int(span / Self.width)
         if excess > 0 {
             buckets.removeFirst(excess)
-            start += Double(excess) * Self.width
+            start += Self.width * Double(excess)
         }
         noteLastConfirm()
     }
 
     /// Appends the buckets of `newer` that this track lacks, and updates its last one. Unlike
-    /// ``merge(start:confirms:keeping:)``, it drops no old buckets, but stops at a length of `span` milliseconds.
+    /// ``merge(start:confirms:keeping:)``, it drops no old buckets, but stops at a length of `span`.
     /// - Returns: Whether there is room for more.
-    mutating func extend(by newer: ConfirmTrack, atMost span: Double) -> Bool {
+    mutating func extend(by newer: ConfirmTrack, atMost span: Milliseconds) -> Bool {
         let limit = Int(span / Self.width)
         guard buckets.count < limit, !buckets.isEmpty else { return false }
         let indexOfNewerStart = bucketIndex(nearest: newer.start)
@@ -71,13 +71,13 @@ package struct ConfirmTrack: Hashable, Sendable {
         if let last = buckets.lastIndex(where: { ($0 ?? 0) > 0 }) { lastConfirm = time(of: last) }
     }
 
-    func time(of bucket: Int) -> Double { start + Double(bucket) * Self.width }
+    func time(of bucket: Int) -> Milliseconds { start + Self.width * Double(bucket) }
 
     /// The index of the bucket whose beginning is nearest to a time. It may lie outside the track.
-    func bucketIndex(nearest time: Double) -> Int { Int(((time - start) / Self.width).rounded().clamped) }
+    func bucketIndex(nearest time: Milliseconds) -> Int { Int(((time - start) / Self.width).rounded().clamped) }
 
     /// The number of confirms between two times; nil if nothing was recorded between them.
-    package func sum(from: Double, to: Double) -> Int? {
+    package func sum(from: Milliseconds, to: Milliseconds) -> Int? {
         let startIndex = max(0, bucketIndex(nearest: from))
         let endIndex = min(buckets.count, bucketIndex(nearest: to))
         guard startIndex < endIndex else { return nil }
@@ -87,7 +87,7 @@ package struct ConfirmTrack: Hashable, Sendable {
     }
 
     /// The start time of the first bucket after `time` that has a confirm; nil if there is none.
-    func firstConfirm(after time: Double) -> Double? {
+    func firstConfirm(after time: Milliseconds) -> Milliseconds? {
         buckets.indices.first { self.time(of: $0) > time && (buckets[$0] ?? 0) > 0 }.map(self.time)
     }
 }

@@ -5,7 +5,7 @@ extension ClusterTimeline.Event {
     /// If an event may have happened at least this long before it was seen, its text says so.
     private static let minStatedUncertainty: Milliseconds = 3_000
     /// Times are capped at this, so that converting them to a `Duration` cannot overflow.
-    private static let maxUncertainty: Milliseconds = 1e12
+    private static let maxUncertainty = Milliseconds(1e12)
 
     /// The queue that the event is about, or else its node, or else the console.
     package var subject: String { queue ?? (node.isEmpty ? "console" : node) }
@@ -55,7 +55,7 @@ extension ClusterTimeline.Event {
         case .removed: phrase = "was removed from the cluster"
         case .restarted:
             // Adding 999 ms rounds up to whole seconds.
-            let maxDowntime = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty)))
+            let maxDowntime = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty).count))
             return "has restarted, as its uptime shows; it was down for up to \(maxDowntime)"
         case .split: phrase = "split brain: the network is back, but the two sides still run separately"
         case .observed: phrase = observation
@@ -67,7 +67,7 @@ extension ClusterTimeline.Event {
     /// time since the previous response. Empty if that time is short.
     private var uncertainty: String {
         if kind == .observed || at - earliest < Self.minStatedUncertainty { return "" }
-        return " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
+        return " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty).count))) earlier)"
     }
 
     /// The text of an `observed` event, which records a state that was found rather than a change that was seen.

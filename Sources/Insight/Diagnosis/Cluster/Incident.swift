@@ -5,35 +5,34 @@ package struct Incident: Hashable, Sendable {
     /// The first event of the incident.
     package var cause: ClusterTimeline.Event
 
-    /// When the incident began, or was seen, milliseconds.
-    package var at: Double { cause.at }
+    /// When the incident began, or was seen.
+    package var at: Milliseconds { cause.at }
     /// The earliest time at which the incident may have begun.
-    package var earliest: Double { cause.earliest }
+    package var earliest: Milliseconds { cause.earliest }
 
     /// The time at which the incident's chart begins. A restart that was detected only from the uptime is dated by its
     /// end, so its chart begins when the node was last seen serving.
-    package var begin: Double { cause.kind == .restarted ? min(earliest, at) : at }
+    package var begin: Milliseconds { cause.kind == .restarted ? min(earliest, at) : at }
 
-    /// The maximum time between two failures that count as one incident, in milliseconds. Isolating a node, for
-    /// example, cuts each of its links at almost the same time.
-    static let sameCauseSpan = 100.0
-    /// A leader or a majority that is lost within this many milliseconds after an incident is a consequence of that
-    /// incident.
-    package static let consequenceSpan = 5_000.0
-    /// The confirms of this many milliseconds before an incident are shown in its chart, and always count towards a
-    /// queue's usual pause between confirms.
-    package static let leadTime = 500.0
-    /// A pause in confirms is attributed to an incident if it begins within this many milliseconds after the incident.
-    package static let maxPauseDelay = 1_500.0
+    /// The maximum time between two failures that count as one incident. Isolating a node, for example, cuts each of
+    /// its links at almost the same time.
+    static let sameCauseSpan: Milliseconds = 100
+    /// A leader or a majority that is lost within this time after an incident is a consequence of that incident.
+    package static let consequenceSpan: Milliseconds = 5_000
+    /// The confirms of this period before an incident are shown in its chart, and always count towards a queue's usual
+    /// pause between confirms.
+    package static let leadTime: Milliseconds = 500
+    /// A pause in confirms is attributed to an incident if it begins within this time after the incident.
+    package static let maxPauseDelay: Milliseconds = 1_500
 
-    /// A repair that ends within this many milliseconds after an incident is shown in the same chart. The limit exists
-    /// because a cluster keeps its confirms for only a minute.
-    package static let repairSpan = 50_000.0
+    /// A repair that ends within this time after an incident is shown in the same chart. The limit exists because a
+    /// cluster keeps its confirms for only a minute.
+    package static let repairSpan: Milliseconds = 50_000
     /// The events of one repair are at most this far apart.
     fileprivate static let repairLength: Milliseconds = 20_000
 
     /// Whether this incident is the loss of a leader on `node`, shortly before `time`.
-    fileprivate func isLeaderLoss(on node: String, shortlyBefore time: Double) -> Bool {
+    fileprivate func isLeaderLoss(on node: String, shortlyBefore time: Milliseconds) -> Bool {
         cause.kind == .leaderLost && cause.node == node && time - at <= Self.consequenceSpan
     }
 }
@@ -41,7 +40,7 @@ package struct Incident: Hashable, Sendable {
 extension ClusterLog {
     /// When the latest recovery from an incident took place: the time from the first to the last of a series of events
     /// in which nodes came back or links healed. Nil if there has been no such event yet.
-    package func repair(after incident: Incident) -> ClosedRange<Double>? {
+    package func repair(after incident: Incident) -> ClosedRange<Milliseconds>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
         guard let repairEnd = repairs.last?.at,
             let firstEvent = repairs.first(where: { repairEnd - $0.at <= Incident.repairLength })
@@ -98,7 +97,7 @@ extension ClusterLog {
     /// are grouped into one incident.
     package var incidents: [Incident] {
         var incidents: [Incident] = []
-        var lastFailureAt = -Double.infinity
+        var lastFailureAt = -Milliseconds.infinity
         let restarts = events.filter { $0.kind == .restarted }
         for event in events {
             // While restarted nodes come back one by one, they briefly cannot reach each other. Such events belong to

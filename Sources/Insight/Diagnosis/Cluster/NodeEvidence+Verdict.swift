@@ -12,9 +12,9 @@ extension NodeEvidence {
     struct Verdict {
         var state: NodeState
         /// The times of the first and of the latest evidence for the state.
-        var since, seenAt: Double
+        var since, seenAt: Milliseconds
         /// When the node was last seen to be healthy.
-        var notBefore: Double?
+        var notBefore: Milliseconds?
         /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
         var evidence = ""
         var seenFrom: String?
@@ -77,7 +77,7 @@ extension NodeEvidence {
     ///   - lastSeenAt: The time of the latest evidence for its last known state.
     ///   - wasServing: Whether that state was running or draining.
     ///   - cluster: All nodes as they were last judged.
-    func verdict(on old: ClusterNode, lastSeenAt: Double, wasServing: Bool, in cluster: Cluster) -> Verdict? {
+    func verdict(on old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool, in cluster: Cluster) -> Verdict? {
         let misses = sureMisses(of: old, in: cluster)
         if let verdict = strayVerdict(old, misses) { return verdict }
         if let verdict = unresponsiveVerdict(old, misses) { return verdict }
@@ -329,7 +329,7 @@ extension NodeEvidence {
     /// The verdict for a node that a majority cannot reach; nil if there are no misses, or while they are inconclusive.
     /// The node is cut off if its own reports or its heartbeats show that it still runs. If the console cannot poll it,
     /// it is silent, down or stopped. `lastSeenAt` is the time of the latest evidence for its last known state.
-    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], lastSeenAt: Double) -> Verdict? {
+    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], lastSeenAt: Milliseconds) -> Verdict? {
         let name = old.name
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
@@ -383,7 +383,7 @@ extension NodeEvidence {
 
     /// The latest report that shows a node without a majority, if it proves that the node was running while its peers
     /// missed it, and so is cut off rather than down or frozen. Otherwise nil.
-    private func reportShowingCutOff(_ old: ClusterNode, firstMiss: Report, lastMiss: Report, lastSeenAt: Double)
+    private func reportShowingCutOff(_ old: ClusterNode, firstMiss: Report, lastMiss: Report, lastSeenAt: Milliseconds)
         -> Report?
     {
         let ownReports = minorityReports(of: old.name)
@@ -496,7 +496,7 @@ extension NodeEvidence {
 
     /// The verdict for a node that responds to the console, or that a peer reaches: `draining`, `starting`, `degraded`
     /// or `running`. Nil if there is no sign of life, or if a change of state is not certain yet.
-    private func servingVerdict(_ old: ClusterNode, lastSeenAt: Double, wasServing: Bool) -> Verdict? {
+    private func servingVerdict(_ old: ClusterNode, lastSeenAt: Milliseconds, wasServing: Bool) -> Verdict? {
         let name = old.name
         let run = heartbeatRuns[name].flatMap { $0.fails ? nil : $0 }
         let lastSighting = reports.last { $0.finds(name) }
@@ -533,7 +533,7 @@ extension NodeEvidence {
 
     /// Whether `lastSighting`, the last report that reached an unavailable node, proves that the node serves again.
     /// `awayAt` is the time of the latest evidence that it was unavailable.
-    private func hasReturned(_ old: ClusterNode, lastSighting: Report?, awayAt: Double) -> Bool {
+    private func hasReturned(_ old: ClusterNode, lastSighting: Report?, awayAt: Milliseconds) -> Bool {
         let name = old.name
         guard let lastSighting, lastSighting.receivedAt > awayAt else { return false }
         let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
@@ -554,23 +554,23 @@ extension NodeEvidence {
     }
 
     /// The last time at which a node was reached by a majority or answered a heartbeat; `-infinity` if never.
-    func lastSign(of name: String) -> Double {
+    func lastSign(of name: String) -> Milliseconds {
         max(foundAt[name] ?? -.infinity, heartbeatRuns[name]?.answeredAt ?? -.infinity)
     }
 
     /// Whether a majority has missed a node after a time, even if not often enough for a verdict.
-    func isMissed(_ name: String, after time: Double) -> Bool {
+    func isMissed(_ name: String, after time: Milliseconds) -> Bool {
         reports.contains { $0.requestedAt > time && $0.isOfMajority && $0.misses(name) }
     }
 
     /// Since when a node has answered the console's heartbeats; nil if it does not.
-    func answeringSince(_ name: String) -> Double? { heartbeatRuns[name].flatMap { $0.fails ? nil : $0.since } }
+    func answeringSince(_ name: String) -> Milliseconds? { heartbeatRuns[name].flatMap { $0.fails ? nil : $0.since } }
 
     // MARK: Links
 
     /// The links that are cut between serving nodes, each with the times of its first and latest evidence. A cut is
     /// shown either by a lack of traffic, or by reports in which one node misses the other. The latest evidence wins.
-    func cutLinks(in cluster: Cluster, at now: Double) -> [Pair: (since: Double, seenAt: Double)] {
+    func cutLinks(in cluster: Cluster, at now: Milliseconds) -> [Pair: (since: Milliseconds, seenAt: Milliseconds)] {
         let servingNodes = cluster.nodes.filter(\.isServing)
         var cuts: [Pair: Sightings] = [:]
         let misses = reports.filter { $0.isOfMajority && $0.hasMiss }
@@ -596,7 +596,7 @@ extension NodeEvidence {
     private static let rejoinTime: Milliseconds = 5_000
 
     /// The times of the first and of the latest evidence that a link is cut.
-    private typealias Sightings = (since: Double, seenAt: Double)
+    private typealias Sightings = (since: Milliseconds, seenAt: Milliseconds)
 
     /// A search for a cut of one link in one kind of report: node lists, or reports of queue members.
     private struct LinkInquiry {
@@ -605,12 +605,14 @@ extension NodeEvidence {
         let isList: Bool
         /// The reports of either kind in which a majority has missed a node.
         let misses: [Report]
-        let now: Double
+        let now: Milliseconds
     }
 
     /// The times of a cut that is shown by a lack of traffic between two nodes; nil unless the link has been idle for
     /// long enough, was seen idle recently, and joins nodes whose states have settled.
-    private func cutShownByTraffic(between node: ClusterNode, and other: ClusterNode, at now: Double) -> Sightings? {
+    private func cutShownByTraffic(between node: ClusterNode, and other: ClusterNode, at now: Milliseconds)
+        -> Sightings?
+    {
         guard let idle = links[Pair(node.name, other.name)]?.idle else { return nil }
         let isLongEnough = idle.upperBound - idle.lowerBound > Self.minIdleTime
         let isRecent = now - idle.upperBound < Self.maxIdleAge
@@ -665,7 +667,7 @@ extension NodeEvidence {
 
     /// Whether a link is known to work: it has worked recently, and since then it has not been idle and no report has
     /// missed only one of its ends.
-    func isConfirmed(_ pair: Pair, at now: Double) -> Bool {
+    func isConfirmed(_ pair: Pair, at now: Milliseconds) -> Bool {
         guard let link = links[pair], let workedAt = link.workedAt else { return false }
         let hasWorkedRecently = now - workedAt < Self.linkLifetime
         guard hasWorkedRecently, link.idle == nil else { return false }
@@ -677,7 +679,7 @@ extension NodeEvidence {
 
     /// Whether the broker's lists are stalled because the nodes are still waiting for a silent peer. It takes them a
     /// minute to give up on it.
-    func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
+    func hasHangingLists(_ cluster: Cluster, at now: Milliseconds) -> Bool {
         let isWaiting = reports.contains { showsOngoingStall($0, in: cluster, at: now) }
         let hasKnownFault = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
         // One silent queue member is not enough, unless a fault is known or an answer has really been delayed.
@@ -691,7 +693,7 @@ extension NodeEvidence {
     }
 
     /// Whether a recent report has waited for a silent node, and too few prompt lists have followed it.
-    private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Double) -> Bool {
+    private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Milliseconds) -> Bool {
         let hasWaitedForSilentNode = report.wasStalled || report.reaches.values.contains(.silent)
         let isRecent = now - report.receivedAt < Self.maxTroubleAge
         guard hasWaitedForSilentNode, isRecent else { return false }

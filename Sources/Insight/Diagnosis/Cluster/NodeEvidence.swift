@@ -1,19 +1,19 @@
 import WarrenManagementModel
 
 /// What the nodes have recently reported about themselves and each other. ``verdict(on:lastSeenAt:wasServing:in:)``
-/// draws the conclusions. Times are milliseconds on the monitor's clock.
+/// draws the conclusions. Times are on the monitor's clock.
 ///
 /// A report "finds" a node if it shows the node as reachable, and "misses" it if it shows the node as unreachable.
 struct NodeEvidence: Sendable {
     /// A run of consecutive heartbeats to one node that all had the same result.
     struct HeartbeatRun: Sendable {
         var answer: Heartbeat
-        var since: Double
+        var since: Milliseconds
         /// When the last successful heartbeat was sent, which may have been before this run.
-        var answeredAt: Double?
+        var answeredAt: Milliseconds?
         /// When the latest heartbeat was sent.
-        var askedAt: Double
-        var replyTime: Double
+        var askedAt: Milliseconds
+        var replyTime: Milliseconds
         /// Whether the node has failed two heartbeats while another node answered in between. This rules out the
         /// console's own network as the cause.
         var isFailureConfirmed = false
@@ -40,7 +40,7 @@ struct NodeEvidence: Sendable {
         let observer: String
         /// True for a list of nodes, and false for the status of queue members.
         let isList: Bool
-        let requestedAt, receivedAt: Double
+        let requestedAt, receivedAt: Milliseconds
         let reaches: [String: NodeSignal.Reach]
         let standing: Standing
 
@@ -113,34 +113,34 @@ struct NodeEvidence: Sendable {
     /// The names in the last list of nodes. Until there is such a list, the nodes that host members of quorum queues.
     private(set) var names: Set<String> = []
     /// When the last list of nodes was asked for.
-    private(set) var listedAt: Double?
+    private(set) var listedAt: Milliseconds?
     /// The nodes that are listed as drained, and when each was first listed that way.
-    private(set) var drained: [String: Double] = [:]
+    private(set) var drained: [String: Milliseconds] = [:]
     /// For each node, the peers that it has not rejoined since a partition.
     private(set) var partitions: [String: [String]] = [:]
     private(set) var heartbeatRuns: [String: HeartbeatRun] = [:]
     /// The recent reports, in the order in which they were requested.
     private(set) var reports: [Report] = []
     /// When each node was last reached by an observer that was with the majority.
-    private(set) var foundAt: [String: Double] = [:]
+    private(set) var foundAt: [String: Milliseconds] = [:]
     /// When each node last proved that it still has its data, by running its member of a queue or by listing the other
     /// nodes. The time is `-infinity` if a report could have given that proof, but none has yet.
-    private(set) var dataProvenAt: [String: Double] = [:]
+    private(set) var dataProvenAt: [String: Milliseconds] = [:]
     /// For each node whose queue members are reported as stopped, the times of the first and the last such report.
-    private(set) var stopped: [String: ClosedRange<Double>] = [:]
+    private(set) var stopped: [String: ClosedRange<Milliseconds>] = [:]
     /// The nodes that list only themselves, and when they first and last did.
-    private(set) var listedAloneTimes: [String: ClosedRange<Double>] = [:]
+    private(set) var listedAloneTimes: [String: ClosedRange<Milliseconds>] = [:]
     /// For each pair of nodes, when the link between them was last known to work. `idle` spans the later lists that
     /// showed no traffic on that link.
-    private(set) var links: [Pair: (workedAt: Double?, idle: ClosedRange<Double>?)] = [:]
+    private(set) var links: [Pair: (workedAt: Milliseconds?, idle: ClosedRange<Milliseconds>?)] = [:]
     /// When a request for a queue's members last failed because one member's node was gone.
-    private(set) var memberGoneAt = -Double.infinity
+    private(set) var memberGoneAt = -Milliseconds.infinity
     /// When an answer last differed from the earlier ones.
-    private(set) var changedAt: Double?
+    private(set) var changedAt: Milliseconds?
     /// When the most recent answered request was sent.
-    private var lastContactAt = -Double.infinity
+    private var lastContactAt = -Milliseconds.infinity
     /// The start of the current run of answers, in which no pause was longer than ``maxBreak``.
-    private var inContactSince = -Double.infinity
+    private var inContactSince = -Milliseconds.infinity
 
     /// Adds one answer, or one failed heartbeat, to the evidence. `known` is the cluster as it was last judged.
     mutating func record(_ signal: NodeSignal, known: Cluster) {
@@ -166,7 +166,7 @@ struct NodeEvidence: Sendable {
     }
 
     /// Records that the console could reach the broker at `time`. After a long break, this starts a new run of answers.
-    private mutating func recordContact(at time: Double) {
+    private mutating func recordContact(at time: Milliseconds) {
         if time - lastContactAt > Self.maxBreak { inContactSince = time }
         lastContactAt = max(lastContactAt, time)
     }
@@ -216,7 +216,7 @@ struct NodeEvidence: Sendable {
         stopped = [:]
     }
 
-    mutating func expire(at now: Double) {
+    mutating func expire(at now: Milliseconds) {
         reports.removeAll { now - $0.receivedAt > Self.reportLifetime }
         heartbeatRuns = heartbeatRuns.filter { now - $0.value.askedAt < Self.heartbeatLifetime }
     }
@@ -305,7 +305,9 @@ struct NodeEvidence: Sendable {
 
     /// Whether the observer that reports these nodes as reachable or unreachable is with the majority of the cluster.
     /// `time` is when the report was requested.
-    private func standing(of reaches: [String: NodeSignal.Reach], isList: Bool, at time: Double) -> Report.Standing {
+    private func standing(of reaches: [String: NodeSignal.Reach], isList: Bool, at time: Milliseconds)
+        -> Report.Standing
+    {
         let clusterSize = isList ? reaches.count : names.union(reaches.keys).count
         let missedNodes = reaches.filter(\.value.isMiss).keys
         let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
@@ -381,7 +383,7 @@ struct NodeEvidence: Sendable {
     }
 
     /// Starts, extends or ends the time in which a node's queue members are stopped. Ignores an outdated report.
-    private mutating func recordMemberState(_ reach: NodeSignal.Reach, on name: String, at time: Double) {
+    private mutating func recordMemberState(_ reach: NodeSignal.Reach, on name: String, at time: Milliseconds) {
         guard time >= (stopped[name]?.upperBound ?? 0) else { return }
         if reach != .stopped {
             stopped[name] = nil

@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// One answer of one node about its cluster. Times are milliseconds on the monitor's clock.
+/// One answer of one node about its cluster. Times are on the monitor's clock.
 package struct NodeSignal: Hashable, Sendable, Codable {
     /// The state of a node as the answering node sees it.
     package enum Reach: String, Hashable, Sendable, Codable {
@@ -39,12 +39,12 @@ package struct NodeSignal: Hashable, Sendable, Codable {
     /// The node that has answered; empty if that is not known, as behind a load balancer.
     package var node: String
     /// When the request was sent.
-    package var from: Double
+    package var from: Milliseconds
     /// When the answer came.
-    package var to: Double
+    package var to: Milliseconds
     package var answer: Answer
 
-    package init(node: String, from: Double, to: Double, answer: Answer) {
+    package init(node: String, from: Milliseconds, to: Milliseconds, answer: Answer) {
         self.node = node
         self.from = from
         self.to = to

@@ -1,4 +1,4 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// How long a queue confirmed nothing around an incident: from the last confirm before to the first one after.
 package enum Outage: Hashable, Sendable {
@@ -9,12 +9,12 @@ package enum Outage: Hashable, Sendable {
     /// No pause was longer than usual for this queue.
     case none
     /// A pause longer than usual, which is over.
-    case ended(from: Double, to: Double)
+    case ended(from: Milliseconds, to: Milliseconds)
     /// A pause longer than usual that is not over yet.
-    case lasting(from: Double, to: Double)
+    case lasting(from: Milliseconds, to: Milliseconds)
 
     /// The length of the outage so far; nil if there is no outage.
-    package var milliseconds: Double? {
+    package var milliseconds: Milliseconds? {
         switch self {
         case .ended(let from, let to), .lasting(let from, let to): to - from
         case .notMeasured, .idle, .none: nil
@@ -22,7 +22,7 @@ package enum Outage: Hashable, Sendable {
     }
 
     /// The time in which nothing was confirmed, without an end while the outage lasts.
-    package var gap: (from: Double, to: Double?)? {
+    package var gap: (from: Milliseconds, to: Milliseconds?)? {
         switch self {
         case .ended(let from, let to): (from, to)
         case .lasting(let from, _): (from, nil)
@@ -35,25 +35,27 @@ package enum Outage: Hashable, Sendable {
 }
 
 extension ClusterLog.Queue {
-    /// The confirms of this many milliseconds before an incident show how long the queue normally pauses between them.
-    private static let baselineSpan = 5_000.0
+    /// The confirms of this period before an incident show how long the queue normally pauses between them.
+    private static let baselineSpan: Milliseconds = 5_000
     /// The demo publishes faster shortly before a fault, and the longer pauses between its earlier confirms would hide
     /// a short outage. So in the demo, an outage is compared with only this many of the last pauses before it.
     private static let demoPauses = 100
-    /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
+    /// A pause that begins more than this long after the incident is attributed to another cause.
     private static let maxPauseDelay = Incident.maxPauseDelay
     /// A pause is an outage if it is this many times as long as the longest usual one. This allows for random
     /// variation.
     private static let pauseMargin = 1.25
 
     /// The outage that an incident caused: a pause in this queue's confirms that is clearly longer than the pauses just
-    /// before the incident. Times are milliseconds.
+    /// before the incident.
     ///
     /// - Parameters:
     ///   - previousEnd: The end of the previous incident. Confirms before it do not count towards the usual pause,
     ///     unless they are within ``Incident/leadTime`` of this incident.
     ///   - isDemo: Whether only the last `demoPauses` pauses determine the usual pause.
-    package func outage(of incident: Incident, now: Double, notBefore previousEnd: Double = -.infinity, isDemo: Bool)
+    package func outage(
+        of incident: Incident, now: Milliseconds, notBefore previousEnd: Milliseconds = -.infinity, isDemo: Bool
+    )
         -> Outage
     {
         // The incident began at some time from `earliest` to `at`.
@@ -97,13 +99,13 @@ extension ClusterLog.Queue {
     /// - Returns: `before` has the lengths of the pauses before the incident. `longest` is the longest fully recorded
     ///   pause that the incident may have caused. `longestUnrecorded` is the length of a pause that the incident may
     ///   have caused too, but that overlaps a gap in the recording.
-    private static func pauses(between confirms: [Double], in track: ConfirmTrack, around incident: Incident) -> (
-        before: [Double], longest: (from: Double, to: Double)?, longestUnrecorded: Double
+    private static func pauses(between confirms: [Milliseconds], in track: ConfirmTrack, around incident: Incident) -> (
+        before: [Milliseconds], longest: (from: Milliseconds, to: Milliseconds)?, longestUnrecorded: Milliseconds
     ) {
-        var pausesBefore: [Double] = []
-        var longestPause: (from: Double, to: Double)?
+        var pausesBefore: [Milliseconds] = []
+        var longestPause: (from: Milliseconds, to: Milliseconds)?
         // The longest pause that overlaps a gap in the recording.
-        var longestUnrecordedPause = 0.0
+        var longestUnrecordedPause: Milliseconds = 0
         for (earlier, later) in zip(confirms, confirms.dropFirst()) {
             let pause = later - earlier
             if later < incident.earliest {
@@ -125,13 +127,13 @@ extension ClusterLog.Queue {
 
 extension ConfirmTrack {
     /// The times of the buckets that have a confirm, from `earliest` on.
-    fileprivate func confirmTimes(from earliest: Double) -> [Double] {
+    fileprivate func confirmTimes(from earliest: Milliseconds) -> [Milliseconds] {
         let indicesWithConfirms = buckets.indices.filter { (buckets[$0] ?? 0) > 0 }
         return indicesWithConfirms.map { time(of: $0) }.filter { $0 >= earliest }
     }
 
     /// Whether the recording has a gap between two times.
-    fileprivate func hasHole(from: Double, to: Double) -> Bool {
+    fileprivate func hasHole(from: Milliseconds, to: Milliseconds) -> Bool {
         let startIndex = max(0, bucketIndex(nearest: from))
         let endIndex = min(buckets.count, bucketIndex(nearest: to))
         return startIndex < endIndex && buckets[startIndex..<endIndex].contains(nil)

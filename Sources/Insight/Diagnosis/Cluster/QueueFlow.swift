@@ -62,7 +62,7 @@ package struct QueueFlow: Hashable, Sendable, Codable {
     package static func index(at time: Milliseconds) -> Int { Int((time / step).rounded(.down).clamped) }
 
     /// When a step begins.
-    package static func start(of index: Int) -> Milliseconds { Double(index) * step }
+    package static func start(of index: Int) -> Milliseconds { step * Double(index) }
 
     fileprivate var isEmpty: Bool { samples.isEmpty && consumers.isEmpty }
 }

@@ -128,7 +128,7 @@ package struct BrokerProfile: Hashable, Sendable, Codable {
 /// The state of one node.
 package struct NodeReport: Hashable, Sendable, Codable {
     /// ``since`` counts as exact if the node's state changed at most this long before that time.
-    private static let exactnessMilliseconds = 10_000.0
+    private static let maxError: Milliseconds = 10_000
 
     /// The node's full name, such as "rabbit@mq-1".
     package var name: String
@@ -160,9 +160,9 @@ package struct NodeReport: Hashable, Sendable, Codable {
             // A cut link is added only to the report of the first of its two nodes.
             let cutOffPeers = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
             report.unreachable = (report.unreachable + cutOffPeers).distinctNames
-            if areDated, let sinceMilliseconds = node.since {
-                report.since = sinceMilliseconds / 1_000
-                report.isSinceExact = node.notBefore.map { sinceMilliseconds - $0 < exactnessMilliseconds }
+            if areDated, let since = node.since {
+                report.since = since.inSeconds
+                report.isSinceExact = node.notBefore.map { since - $0 < maxError }
             }
             report.evidence = node.evidence.isEmpty ? nil : node.evidence
             report.seenFrom = node.seenFrom

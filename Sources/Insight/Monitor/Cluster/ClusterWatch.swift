@@ -91,9 +91,9 @@ struct ClusterWatch: Sendable {
     /// Moves the cluster log's clock to `now`, and tells the observer how often it will get a list of nodes.
     mutating func advance(to now: Duration, _ state: MonitorState) {
         // The interval of the list does not apply while the nodes are polled individually.
-        observer.nodeListInterval = isPollingEachNode ? 0 : state.nodes.interval.inMilliseconds
+        observer.nodeListInterval = isPollingEachNode ? 0 : Milliseconds(state.nodes.interval)
         let wallClockAtStart = state.wallClock
-        observer.advance(to: now.inMilliseconds, wallClock: wallClockAtStart + now / .seconds(1))
+        observer.advance(to: Milliseconds(now), wallClock: wallClockAtStart + now / .seconds(1))
     }
 
     /// The time after which the request in flight is so late that a node may be silent. That request is for the list of
@@ -137,7 +137,7 @@ struct ClusterWatch: Sendable {
         if mustStartOver { plan.startsOver = true }
         guard !scheduler.isPaused else { return plan }
         let situation = NodeWatch.Situation(
-            cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues,
+            cluster: cluster, changedAt: observer.changedAt.map(Duration.init(recorded:)), queues: queues,
             leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: contact.endpoint, isListLate: isLate,
             isStalledAtStartup: isStalledAtStartup, needsIdentity: isStalledAtStartup && identity == nil,
             roundTrip: scheduler.link.roundTrip
@@ -192,7 +192,7 @@ struct ClusterWatch: Sendable {
             state.clusterLog.flows = flowWatch.flows
             let shortestInterval = PollingLimits.leadershipInterval
             let leaderPollInterval = nodesReportLeaders ? shortestInterval : leadershipInterval
-            state.clusterLog.precision = leaderPollInterval.inMilliseconds
+            state.clusterLog.precision = Milliseconds(leaderPollInterval)
             state.clusterLog.clients = state.probe?.counts
         } else if state.clusterLog.isPolled {
             // Discard the log that was built from polls before the broker was identified. It uses the console's clock,
@@ -257,7 +257,7 @@ struct ClusterWatch: Sendable {
         if let answeringNode, answeringNode.isAway { return }
         let ids = Set(watched)
         observer.record(
-            page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: askedAt.inMilliseconds)
+            page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: Milliseconds(askedAt))
         // Restore the order of the watch list, because the observer has added new queues in the order of the page.
         observer.watch(watched)
     }
@@ -295,11 +295,11 @@ struct ClusterWatch: Sendable {
             timelineAskedAt = askedAt
             state.timeline.store(timeline, at: now)
             store(timeline, watching: requestedQueues, &state)
-        case .flow(let reading): flowWatch.record(reading, askedAt: askedAt.inMilliseconds, observer.log)
+        case .flow(let reading): flowWatch.record(reading, askedAt: Milliseconds(askedAt), observer.log)
         case .leadership(let leaderships, let queues):
             state.leadership.store(leaderships.following(state.leadership.value ?? []), at: now)
             state.leadershipRequestedFor = queues
-            observer.record(leaderships, from: askedAt.inMilliseconds)
+            observer.record(leaderships, from: Milliseconds(askedAt))
         default: break
         }
     }
@@ -322,7 +322,7 @@ struct ClusterWatch: Sendable {
             record(NodeSignal.Answer(nodes), by: answeringNode, during: askedAt...now, &state)
         case .members(let statuses):
             record(members: statuses, from: question.endpoint, during: askedAt...now, &state)
-        case .terms(let terms): observer.record(terms: terms, from: askedAt.inMilliseconds)
+        case .terms(let terms): observer.record(terms: terms, from: Milliseconds(askedAt))
         case .depths(let entries): store(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:
             // This failure is evidence too: before RabbitMQ 4.3, the request fails when a member's node is gone.
@@ -345,7 +345,7 @@ struct ClusterWatch: Sendable {
             NodeSignal.Answer(Array(statuses.values), by: answeringNode), by: answeringNode, during: time,
             &state)
         membersReadAt = time.upperBound
-        let askedAt = time.lowerBound.inMilliseconds
+        let askedAt = Milliseconds(time.lowerBound)
         for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: askedAt) } }
     }
 
@@ -452,14 +452,10 @@ struct ClusterWatch: Sendable {
         _ answer: NodeSignal.Answer, by node: String, during time: ClosedRange<Duration>, _ state: inout MonitorState
     ) {
         let signal = NodeSignal(
-            node: node, from: time.lowerBound.inMilliseconds, to: time.upperBound.inMilliseconds, answer: answer)
+            node: node, from: Milliseconds(time.lowerBound), to: Milliseconds(time.upperBound), answer: answer)
         let previousNodes = observer.cluster.nodes
         state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
         observer.record(signal)
         if observer.cluster.nodes != previousNodes { watchAffectedQueues(state) }
     }
-}
-
-extension Duration {
-    fileprivate var inMilliseconds: Double { self / .milliseconds(1) }
 }

@@ -11,7 +11,7 @@ package struct DeliveryPause: Hashable, Sendable {
     }
 
     /// Statistics that arrive late can look like a shorter pause.
-    package static let minLength = 3 * QueueFlow.step
+    package static let minLength = QueueFlow.step * 3
     /// A pause is put down to a failure only if it is this many times as long as the queue's pauses at other times.
     fileprivate static let margin = 1.25
 
@@ -87,7 +87,7 @@ extension QueueFlow {
     fileprivate func standstills(despiteReturnsAt returns: [Milliseconds]) -> [DeliveryPause] {
         let steps = samples.sorted { $0.key < $1.key }
         func isFalseStart(_ index: Int, _ sample: Sample) -> Bool {
-            let followsReturn = returns.contains { abs(Self.start(of: index) - $0) <= FlowWatch.reportingDelay }
+            let followsReturn = returns.contains { (Self.start(of: index) - $0).magnitude <= FlowWatch.reportingDelay }
             let next = steps.first { $0.key > index && $0.key - index <= Self.maxFalseStartSteps && !$0.value.isMoving }
             return followsReturn && next?.value.depth ?? 0 > sample.depth
         }
@@ -100,7 +100,7 @@ extension QueueFlow {
         return runs.filter { expectsDeliveries(atDepths: $0.map(\.value.depth)) }.map { run in
             let from = Self.start(of: run[run.startIndex].key)
             let until = Self.start(of: run[run.endIndex - 1].key) + Self.step
-            let length = Double(run.count) * Self.step
+            let length = Self.step * Double(run.count)
             let seenOverAt = steps[run.endIndex...].first.map { Self.start(of: $0.key) }
             return DeliveryPause(
                 from: from, until: until, unobserved: (seenOverAt ?? until) - from - length, length: length,

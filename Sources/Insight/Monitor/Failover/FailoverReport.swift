@@ -10,20 +10,20 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         package var type: QueueType
         /// The leader's node; nil while the queue has no leader and serves no clients.
         package var leader: String?
-        /// The shortest time that the queue can have been without a leader, in milliseconds. Nil if the queue did not
-        /// lose its leader, or if its confirms are measured, because they give a more exact outage.
-        package var leaderlessLeast: Double?
-        /// The longest time that the queue can have been without a leader, in milliseconds. Nil if ``leaderlessLeast``
-        /// is nil, and while the queue still has no leader.
-        package var leaderlessMost: Double?
-        /// How long the queue confirmed nothing, milliseconds; nil if no outage is known.
-        package var outageMilliseconds: Double?
+        /// The shortest time that the queue can have been without a leader. Nil if the queue did not lose its leader,
+        /// or if its confirms are measured, because they give a more exact outage.
+        package var leaderlessLeast: Milliseconds?
+        /// The longest time that the queue can have been without a leader. Nil if ``leaderlessLeast`` is nil, and while
+        /// the queue still has no leader.
+        package var leaderlessMost: Milliseconds?
+        /// How long the queue confirmed nothing; nil if no outage is known.
+        package var outageMilliseconds: Milliseconds?
         /// "ended", "lasting", "none", "idle" or "not_measured".
         package var outage: String
         /// "paused", "moving", "idle" or "unknown", from the broker's counters; nil if its confirms are measured.
         package var delivery: String?
-        /// For how long its messages were seen to wait without a delivery, milliseconds; nil unless it paused.
-        package var pauseMilliseconds: Double?
+        /// For how long its messages were seen to wait without a delivery; nil unless it paused.
+        package var pauseMilliseconds: Milliseconds?
 
         enum CodingKeys: String, CodingKey {
             case vhost, name, type, leader, outage, delivery
@@ -39,8 +39,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     /// The event that began the newest incident; nil if none was recorded. The first poll cannot show an incident, only
     /// the nodes that are ``down``.
     package var incident: ClusterTimeline.Event?
-    /// The precision of the times, milliseconds.
-    package var precisionMilliseconds: Double
+    /// The precision of the times.
+    package var precisionMilliseconds: Milliseconds
     /// The watched queues.
     package var queues: [Queue]
     /// A sentence that says whether a majority of the nodes is up, and which queues one more failure would stop.

@@ -61,17 +61,17 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var isMeasured: Bool { outage != .notMeasured || confirms.contains { $0 != nil } }
     }
 
-    /// A duration of which only the bounds are known, milliseconds.
+    /// A duration of which only the bounds are known.
     package struct Span: Hashable, Sendable {
-        package var least: Double
+        package var least: Milliseconds
         /// The upper bound; nil unless both ends were seen.
-        package var most: Double?
+        package var most: Milliseconds?
     }
 
     /// One row in the timeline's list of events, which says when something happened, to what, and what it was.
     package struct EventLine: Hashable, Sendable {
-        /// Time relative to the incident, or to now if there is no incident, milliseconds.
-        package var offset: Double
+        /// Time relative to the incident, or to now if there is no incident.
+        package var offset: Milliseconds
         /// The node or queue that the event is about.
         package var subject: String
         /// What happened to the subject.
@@ -108,9 +108,9 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// Wall-clock time of the incident, or of now if there is no incident; seconds since 1970.
     package var wallClock: Double
     /// The time of the newest answer.
-    package var now: Double
-    /// The precision of the times, milliseconds.
-    package var precision: Double
+    package var now: Milliseconds
+    /// The precision of the times.
+    package var precision: Milliseconds
 
     /// Whether every watched queue confirms again.
     package var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
@@ -123,11 +123,11 @@ package struct FailoverTimeline: Hashable, Sendable {
     ///   - chosenIncident: The incident to show; by default the newest.
     ///   - isLive: Shows the last few seconds instead of an incident.
     ///   - wantedQueue: The queue that the lanes show; by default the log's `defaultFocus`.
-    ///   - shift: Moves the window later by this many milliseconds, or earlier if negative.
+    ///   - shift: Moves the window later by this time, or earlier if negative.
     ///   - showsRepair: Shows the whole course of the incident, and not only its first moment.
     package init(
         _ recording: ClusterLog, width: Int, incident chosenIncident: Incident? = nil, isLive: Bool = false,
-        focus wantedQueue: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
+        focus wantedQueue: QueueID? = nil, shift: Milliseconds = 0, showsRepair: Bool = false
     ) {
         let incidents = recording.incidents
         let incident = chosenIncident ?? incidents.last
@@ -141,7 +141,7 @@ package struct FailoverTimeline: Hashable, Sendable {
                     minSpan: recording.flows.isEmpty ? 0 : Self.liveFlowSpan)
             }
         let shiftInCells = (shift / unshiftedWindow.cell).rounded()
-        let window = unshiftedWindow.moved(by: shiftInCells * unshiftedWindow.cell)
+        let window = unshiftedWindow.moved(by: unshiftedWindow.cell * shiftInCells)
         queues = zip(recording.queues, outages).map { queue, outage in
             QueueLine(queue, outage: outage, window: window, incident: incident, recording)
         }
@@ -189,7 +189,7 @@ package struct FailoverTimeline: Hashable, Sendable {
     private static func window(
         around incident: Incident, outages: [Outage], in recording: ClusterLog, width: Int, showsRepair: Bool
     ) -> FailoverWindow {
-        let outageDurations = outages.compactMap { outage -> Double? in
+        let outageDurations = outages.compactMap { outage -> Milliseconds? in
             guard case .ended(_, let recoveredAt) = outage else { return nil }
             return recoveredAt - incident.at
         }
@@ -305,7 +305,7 @@ extension FailoverTimeline.QueueLine {
 
     /// The cells of the window that lie within the outage; nil if there are none. An ongoing outage includes the cell
     /// that contains `now`.
-    private static func cells(of outage: Outage, in window: FailoverWindow, now: Double) -> Range<Int>? {
+    private static func cells(of outage: Outage, in window: FailoverWindow, now: Milliseconds) -> Range<Int>? {
         guard let gap = outage.gap else { return nil }
         let startPosition = (gap.from - window.start) / window.cell
         let endPosition = ((gap.to ?? now) - window.start) / window.cell
@@ -357,7 +357,7 @@ private struct LeaderlessHistory {
 
     /// Whether the polled answers show the queue without a leader at a time that no event covers; nil if they are
     /// inconclusive.
-    private func wasReportedLeaderless(at time: Double) -> Bool? {
+    private func wasReportedLeaderless(at time: Milliseconds) -> Bool? {
         let knownSince = recording.knownSince(queue) ?? -.infinity
         guard time >= knownSince else { return nil }
         // Unless the last answer before `time` showed no leader, the queue counts as leaderless only if it has lost its
@@ -388,11 +388,13 @@ extension ClusterLog {
     /// The time range from an incident to its repair, or until now while a node or link is still down. If the repair
     /// comes so late that the confirms from the start of the incident are no longer kept, the range covers only the
     /// repair. In every other case it includes `minimum`.
-    fileprivate func course(of incident: Incident, atLeast minimum: ClosedRange<Double>) -> ClosedRange<Double> {
+    fileprivate func course(of incident: Incident, atLeast minimum: ClosedRange<Milliseconds>) -> ClosedRange<
+        Milliseconds
+    > {
         // A broker that records its own timeline keeps its confirms only briefly, so the range must end by this time.
         let latestEnd = isPolled ? .infinity : incident.at + Incident.repairSpan
         let isRepaired = nodes.allSatisfy { !$0.isAway } && cluster.cutLinks.isEmpty
-        func minimumExtended(to end: Double) -> ClosedRange<Double> {
+        func minimumExtended(to end: Milliseconds) -> ClosedRange<Milliseconds> {
             minimum.lowerBound...max(minimum.upperBound, end)
         }
         guard isRepaired else { return minimumExtended(to: min(now, latestEnd)) }

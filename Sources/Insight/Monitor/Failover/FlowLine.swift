@@ -27,9 +27,9 @@ package struct FlowLine: Hashable, Sendable {
     init(of queue: QueueID, in log: ClusterLog, window: FailoverWindow, judging times: ClosedRange<Milliseconds>) {
         let samples = log.flows[queue: queue]?.samples ?? [:]
         let pauses = log.deliveryPauses(of: queue)
-        let middles = (0..<window.count).map { window.time(of: $0) + window.cell / 2 }
+        let middles = (0..<window.count).map { window.time(of: $0) + window.cell * 0.5 }
         // A cell that is wider than a step shows the mean of its steps.
-        let reach = max(0, window.cell - QueueFlow.step) / 2
+        let reach = max(0, window.cell - QueueFlow.step) * 0.5
         let samplesByCell = middles.map { middle in
             (QueueFlow.index(at: middle - reach)...QueueFlow.index(at: middle + reach)).compactMap { samples[$0] }
         }
@@ -53,7 +53,8 @@ package struct FlowLine: Hashable, Sendable {
         _ samples: [Int: QueueFlow.Sample], during times: ClosedRange<Milliseconds>, now: Milliseconds
     ) -> Delivery {
         let end = min(times.upperBound, times.lowerBound + FlowWatch.retention, now - FlowWatch.reportingDelay)
-        let steps = stride(from: times.lowerBound, to: end, by: QueueFlow.step).map { samples[QueueFlow.index(at: $0)] }
+        let starts = sequence(first: times.lowerBound) { $0 + QueueFlow.step }.prefix { $0 < end }
+        let steps = starts.map { samples[QueueFlow.index(at: $0)] }
         let observed = steps.compactMap { $0 }
         let longestGap = steps.split { $0 != nil }.map(\.count).max() ?? 0
         let minSteps = QueueFlow.index(at: DeliveryPause.minLength)

@@ -23,11 +23,11 @@ struct FlowReading: Sendable {
             return Self(
                 id: id, samples: currentSample(of: queue), timestamp: nil, consumers: consumers(of: queue, on: broker))
         }
-        let stepSeconds = Int(QueueFlow.step / 1_000)
+        let stepSeconds = Int(QueueFlow.step.inSeconds)
         let (queue, kept, timestamp) = try await rabbitMQ.queueWithSamples(
             id, span: QueueFlow.index(at: span) * stepSeconds, step: stepSeconds)
         return Self(
-            id: id, samples: samples(of: queue, kept), timestamp: timestamp.map(Milliseconds.init),
+            id: id, samples: samples(of: queue, kept), timestamp: timestamp.map { Milliseconds($0) },
             consumers: consumers(of: queue, on: broker))
     }
 
@@ -50,7 +50,7 @@ struct FlowReading: Sendable {
         }
         return (0..<valueCount).dropLast().map { index in
             func rate(_ names: String...) -> Double {
-                max(0, sum(names, at: index) - sum(names, at: index + 1)) / (QueueFlow.step / 1_000)
+                max(0, sum(names, at: index) - sum(names, at: index + 1)) / QueueFlow.step.inSeconds
             }
             // The messages of a stream stay there after they are read, so they do not wait.
             let depth =
@@ -82,11 +82,11 @@ struct FlowReading: Sendable {
 struct FlowWatch: Sendable {
     /// A step is reported about this long after it began: channels emit their counts once a step, and the management
     /// plugin collects them once a step.
-    static let reportingDelay = 2 * QueueFlow.step
+    static let reportingDelay = QueueFlow.step * 2
     /// RabbitMQ keeps its finest samples for this long. They are kept here for as long, also around each failure.
-    static let retention = Milliseconds(KeptCounters.span) * 1_000
+    static let retention = Milliseconds(seconds: Double(KeptCounters.span))
     /// Each reading repeats this much of the one before.
-    private static let overlap = 4 * QueueFlow.step
+    private static let overlap = QueueFlow.step * 4
     /// The traffic around this many of the nodes' events is kept.
     private static let maxKeptEvents = 40
 
@@ -120,7 +120,7 @@ struct FlowWatch: Sendable {
         flows.merge([flow])
         let keptTimes = [log.now] + log.events.filter { $0.queue == nil }.suffix(Self.maxKeptEvents).map(\.at)
         flows = flows.keepingSteps { _, index in
-            keptTimes.contains { abs(QueueFlow.start(of: index) - $0) <= Self.retention }
+            keptTimes.contains { (QueueFlow.start(of: index) - $0).magnitude <= Self.retention }
         }
     }
 

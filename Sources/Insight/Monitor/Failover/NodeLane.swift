@@ -33,8 +33,8 @@ package struct NodeLane: Hashable, Sendable {
 
 /// The phases of all nodes and the leaders of one queue over time, to look up the state at any time.
 struct LaneHistory {
-    private let nodes: [String: [(from: Double, phase: NodeLane.Phase)]]
-    private let leaders: [(from: Double, leader: String?)]
+    private let nodes: [String: [(from: Milliseconds, phase: NodeLane.Phase)]]
+    private let leaders: [(from: Milliseconds, leader: String?)]
     private let members: [String]
 
     init(_ recording: ClusterLog, queue: ClusterLog.Queue?) {
@@ -46,7 +46,7 @@ struct LaneHistory {
 
     /// The phase of a node at a time. A node that was up and is a member of the queue is its leader or a follower,
     /// provided that the leadership at that time is known.
-    func phase(of node: String, at time: Double) -> NodeLane.Phase {
+    func phase(of node: String, at time: Milliseconds) -> NodeLane.Phase {
         let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
         guard phase == .other, members.contains(node) else { return phase }
         guard let leadership = leaders.last(where: { $0.from <= time }) else { return .other }
@@ -55,9 +55,10 @@ struct LaneHistory {
 
     /// The times at which a node entered each phase, oldest first. `.other` stands for "up" here, because the node's
     /// role in the queue is added later.
-    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase)] {
+    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Milliseconds, phase: NodeLane.Phase)]
+    {
         let periods = log.periods(ofNode: node.name)
-        var phases: [(from: Double, phase: NodeLane.Phase)] = []
+        var phases: [(from: Milliseconds, phase: NodeLane.Phase)] = []
         for period in periods {
             phases.append((from: period.from, phase: phase(period.state ?? .unknown)))
             if let end = period.end { phases.append((from: end.at, phase: .other)) }
@@ -78,7 +79,7 @@ struct LaneHistory {
         let isUnawareOfCut = lastPhase == .cutOff && currentPhase == .other
         if lastPhase != currentPhase, !isUnawareOfCut {
             // If nothing else is known, the node is taken to have been in this phase all along.
-            let since: Double = phases.isEmpty ? -.infinity : log.now
+            let since: Milliseconds = phases.isEmpty ? -.infinity : log.now
             phases.append((from: since, phase: currentPhase))
         }
         return phases
@@ -99,8 +100,8 @@ struct LaneHistory {
     /// polled answers are added where no event reports them.
     private static func leaders(
         of queue: ClusterLog.Queue, _ recording: ClusterLog
-    ) -> [(from: Double, leader: String?)] {
-        var changes: [(from: Double, leader: String?)] = []
+    ) -> [(from: Milliseconds, leader: String?)] {
+        var changes: [(from: Milliseconds, leader: String?)] = []
         for event in recording.events where event.isAbout(queue.id) {
             switch event.kind {
             case .leaderElected, .promoted, .available: changes.append((event.at, event.node))
@@ -127,8 +128,8 @@ struct LaneHistory {
 
     /// Who led the queue before the first known change; empty if that cannot be inferred.
     private static func leadership(
-        before firstChange: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
-    ) -> [(from: Double, leader: String?)] {
+        before firstChange: (from: Milliseconds, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+    ) -> [(from: Milliseconds, leader: String?)] {
         let isLossOfLeader = firstChange.leader == nil
         if isLossOfLeader { return [(-.infinity, leader(before: firstChange, queue, recording))] }
         // Assume that the first known leader has always led, unless an election or a failed member suggests otherwise.
@@ -147,7 +148,7 @@ struct LaneHistory {
 
     /// Infers who led the queue before it lost its leader: the member that failed shortly before the loss.
     private static func leader(
-        before loss: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+        before loss: (from: Milliseconds, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> String? {
         recording.events.last {
             $0.at <= loss.from && loss.from - $0.at < Incident.consequenceSpan

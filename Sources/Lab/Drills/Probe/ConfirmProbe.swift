@@ -34,12 +34,12 @@ package struct ConfirmProbe: ConfirmProbing {
     /// report.
     /// - Parameters:
     ///   - name: The vhost of the queues, and the prefix of their names.
-    ///   - origin: The instant from which the times in the reports are counted, in milliseconds.
+    ///   - origin: The instant from which the times in the reports are counted.
     ///   - report: Receives each reading.
     package func run(
         _ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void
     ) async {
-        let now = { @Sendable in origin.duration(to: .now) / .milliseconds(1) }
+        let now = { @Sendable in Milliseconds(origin.duration(to: .now)) }
         var lastReading = ProbeReading(name, at: now())
         report(lastReading)
         var nodes: [Target] = []
@@ -150,9 +150,9 @@ private final class ProbeRun: Sendable {
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
     private let ledger: Mutex<ProbeLedger>
     private let queues: [String]
-    private let now: @Sendable () -> Double
+    private let now: @Sendable () -> Milliseconds
 
-    init(_ ledger: ProbeLedger, queues: [String], now: @escaping @Sendable () -> Double) {
+    init(_ ledger: ProbeLedger, queues: [String], now: @escaping @Sendable () -> Milliseconds) {
         self.ledger = Mutex(ledger)
         self.queues = queues
         self.now = now

@@ -1,7 +1,7 @@
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// Counts a probe's messages and outages. It does no I/O and reads no clock. All times are in milliseconds.
+/// Counts a probe's messages and outages. It does no I/O and reads no clock.
 struct ProbeLedger: Sendable {
     /// The path of a publish: the index of the node that it is sent through, and the index of its queue.
     struct Route: Hashable, Sendable {
@@ -10,22 +10,22 @@ struct ProbeLedger: Sendable {
     }
 
     /// A gap between two confirms counts as an outage if it is longer than this.
-    static let maxPause = 3 * (ProbeReading.interval / .milliseconds(1))
+    static let maxPause = Milliseconds(ProbeReading.interval) * 3
     /// A confirmed message is overdue if it has not been delivered within this time.
-    private static let deliveryTime = 1_000.0
+    private static let deliveryTime: Milliseconds = 1_000
     /// A confirmed message counts as lost if it is still undelivered this long after its confirm. Any outage restarts
     /// this wait.
-    static let lossTime = 10_000.0
+    static let lossTime: Milliseconds = 10_000
     /// Only this many of the latest outages are kept in each list.
     private static let maxOutages = 100
 
     /// The outages of one route or one queue, detected from the gaps between its confirms.
     private struct Track {
-        var lastConfirm: Double
+        var lastConfirm: Milliseconds
         var endedOutages: [ProbeReading.Outage] = []
 
         /// Records a confirm. If it comes after a long gap, that gap is stored as an outage that has ended.
-        mutating func confirm(at now: Double) {
+        mutating func confirm(at now: Milliseconds) {
             if now - lastConfirm > maxPause {
                 let outage = ProbeReading.Outage(from: lastConfirm, to: now)
                 endedOutages = endedOutages.suffix(maxOutages - 1) + [outage]
@@ -34,7 +34,7 @@ struct ProbeLedger: Sendable {
         }
 
         /// The outages that have ended, followed by the current one if confirms are overdue at `now`.
-        func outages(at now: Double) -> [ProbeReading.Outage] {
+        func outages(at now: Milliseconds) -> [ProbeReading.Outage] {
             let isInOutage = now - lastConfirm > maxPause
             return isInOutage ? endedOutages + [.init(from: lastConfirm)] : endedOutages
         }
@@ -47,10 +47,10 @@ struct ProbeLedger: Sendable {
     private var queues: [Track]
     private var published = 0
     /// The numbers of the undelivered messages, each with the time of its confirm, or nil if it is unconfirmed.
-    private var undelivered: [Int: Double?] = [:]
+    private var undelivered: [Int: Milliseconds?] = [:]
     private var lostNumbers: Set<Int> = []
 
-    init(_ name: QueueID, nodes: [String], queues: [String], at now: Double) {
+    init(_ name: QueueID, nodes: [String], queues: [String], at now: Milliseconds) {
         totals = ProbeReading(name, at: now)
         totals.nodes = nodes.map { .init(name: $0) }
         totals.queues = queues.map { .init(name: $0) }
@@ -66,7 +66,7 @@ struct ProbeLedger: Sendable {
         return published
     }
 
-    mutating func confirm(_ number: Int, on route: Route, at now: Double) {
+    mutating func confirm(_ number: Int, on route: Route, at now: Milliseconds) {
         totals.confirmed += 1
         // A message can be delivered before its confirm arrives.
         let isUndelivered = undelivered.keys.contains(number)
@@ -88,7 +88,7 @@ struct ProbeLedger: Sendable {
 
     /// Returns the counts and outages up to `now`. This also marks the messages that have been overdue for too long as
     /// lost.
-    mutating func reading(at now: Double) -> ProbeReading {
+    mutating func reading(at now: Milliseconds) -> ProbeReading {
         let overdueCount = markLostAndCountOverdue(at: now)
         var reading = totals
         reading.end = now
@@ -103,7 +103,7 @@ struct ProbeLedger: Sendable {
 
     /// Marks the confirmed messages that have been missing for `lossTime` as lost. Returns the number of overdue
     /// messages that may still arrive.
-    private mutating func markLostAndCountOverdue(at now: Double) -> Int {
+    private mutating func markLostAndCountOverdue(at now: Milliseconds) -> Int {
         // An unavailable node may be holding a message, so the wait for `lossTime` restarts after every outage.
         let latestOutages = routes.joined().compactMap { $0.outages(at: now).last }
         let lastOutageEnd = latestOutages.map { $0.to ?? now }.max()

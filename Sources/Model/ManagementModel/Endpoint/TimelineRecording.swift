@@ -21,7 +21,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     package static let bucketMilliseconds = 10
 
     /// When this timeline was produced.
-    package var now: Double
+    package var now: Milliseconds
     /// The wall-clock time at `now`, seconds since 1970.
     package var wallClock: Double
     /// All nodes, in the cluster's order.
@@ -34,7 +34,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     package var clients: Clients?
 
     package init(
-        now: Double, wallClock: Double, nodes: [Node] = [], queues: [Queue] = [], events: [Event] = [],
+        now: Milliseconds, wallClock: Double, nodes: [Node] = [], queues: [Queue] = [], events: [Event] = [],
         clients: Clients? = nil
     ) {
         self.now = now
@@ -67,17 +67,17 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var members: [String]
         /// The members that are up.
         package var online: [String]
-        /// Time of the beginning of the first bucket, milliseconds.
-        package var start: Double
+        /// Time of the beginning of the first bucket.
+        package var start: Milliseconds
         /// The number of publisher confirms in each 10 ms bucket, summed over all nodes.
         package var confirms: [Int]
         /// The time of the poll that found the queue without a leader. The queue may have elected one since. Nil if the
         /// poll found a leader, or if the timeline does not come from polling.
-        package var leaderlessAt: Double?
+        package var leaderlessAt: Milliseconds?
 
         package init(
             vhost: String, name: String, type: QueueType, leader: String? = nil, members: [String] = [],
-            online: [String] = [], start: Double = 0, confirms: [Int] = []
+            online: [String] = [], start: Milliseconds = 0, confirms: [Int] = []
         ) {
             self.vhost = vhost
             self.name = name
@@ -136,10 +136,10 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case split
         }
 
-        /// When it happened, milliseconds; for an event found by polling, when it was seen.
-        package var at: Double
+        /// When it happened; for an event found by polling, when it was seen.
+        package var at: Milliseconds
         /// The earliest time at which it may have happened; nil if `at` is exact.
-        package var notBefore: Double?
+        package var notBefore: Milliseconds?
         package var kind: Kind
         /// The node that the event happened to, or the node that observed it.
         package var node: String
@@ -158,7 +158,8 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var text: String
 
         package init(
-            at: Double, notBefore: Double? = nil, kind: Kind, node: String, vhost: String? = nil, queue: String? = nil,
+            at: Milliseconds, notBefore: Milliseconds? = nil, kind: Kind, node: String, vhost: String? = nil,
+            queue: String? = nil,
             term: Int? = nil, state: NodeState? = nil, fault: Fault? = nil, isInjected: Bool = false,
             text: String = ""
         ) {

@@ -241,7 +241,7 @@ extension OneAtATime {
                 let queues = try await cluster.endpoint.timeline(seconds: 30).queues
                 #expect(queues.map(\.name) == ["new", "old"])
                 // Zeros for the time before would say that nothing was confirmed.
-                #expect(queues[0].start > before - Double(ClusterTimeline.bucketMilliseconds))
+                #expect(queues[0].start > before - Milliseconds(ClusterTimeline.bucketMilliseconds))
                 #expect(queues[1].start < before && queues[1].confirms.reduce(0, +) == 50)
             }
         }

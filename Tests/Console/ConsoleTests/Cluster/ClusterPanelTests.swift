@@ -237,7 +237,7 @@ func polledCluster() throws {
     for (second, leader) in [(61, "rabbit@mq-1"), (62, nil), (63, nil), (64, "rabbit@mq-3")] as [(Int, String?)] {
         var next = state.monitor
         next.time = .seconds(second)
-        var timeline = ClusterTimeline(now: Double(second) * 1_000, wallClock: Double(second))
+        var timeline = ClusterTimeline(now: Milliseconds(second) * 1_000, wallClock: Double(second))
         timeline.nodes = Fixture.nodes.map { .init(name: $0.name, state: .running) }
         timeline.queues = [
             .init(vhost: "/", name: "invoices", type: "quorum", leader: leader, members: Fixture.nodes.map(\.name)),

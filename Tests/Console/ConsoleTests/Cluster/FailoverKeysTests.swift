@@ -11,7 +11,7 @@ import WarrenTerminal
 @testable import WarrenMonitor
 
 /// The monitor's state at a time, added to the console's recording.
-private func answer(_ now: Double, _ state: ConsoleState, _ change: (inout ClusterTimeline) -> Void = { _ in })
+private func answer(_ now: Milliseconds, _ state: ConsoleState, _ change: (inout ClusterTimeline) -> Void = { _ in })
     -> MonitorState
 {
     var next = FailoverFixture.monitor(now: now)
@@ -27,7 +27,7 @@ private func type(_ text: String, in state: inout ConsoleState) -> [Effect] {
 }
 
 /// Lets the console see the cluster at a time, with warren2 restarted at another. `mail` has no publisher.
-private func watch(_ state: inout ConsoleState, at now: Double, restart: Double) {
+private func watch(_ state: inout ConsoleState, at now: Milliseconds, restart: Milliseconds) {
     let next = answer(now, state) { timeline in
         timeline.queues[2].confirms = timeline.queues[2].confirms.map { _ in 0 }
         guard now > restart + 200 else { return }
@@ -74,8 +74,8 @@ func holding() throws {
 
 @Test(
     "the picture follows the restart, and a queue without publishers that was down has the first row, in red",
-    arguments: [(16_000.0, "6.10 s", "5.96 s"), (50_000, "40.1 s", "40.0 s"), (65_000, "55.1 s", "55.0 s")])
-func followsRestart(restart: Double, back: String, down: String) throws {
+    arguments: [(Milliseconds(16_000), "6.10 s", "5.96 s"), (50_000, "40.1 s", "40.0 s"), (65_000, "55.1 s", "55.0 s")])
+func followsRestart(restart: Milliseconds, back: String, down: String) throws {
     var state = try FailoverFixture.console(now: 9_500)
     state.monitor.clusterLog = ClusterLog()
     for now in [9_750, 12_000, restart - 500, restart + 3_000] { watch(&state, at: now, restart: restart) }
@@ -105,7 +105,7 @@ func stepping() throws {
     var state = try FailoverFixture.console()
     let start = state.failoverTimeline(state.size).window
     _ = state.press([","])
-    #expect(state.failoverTimeline(state.size).window.start == start.start - Double(start.count / 2) * start.cell)
+    #expect(state.failoverTimeline(state.size).window.start == start.start - start.cell * Double(start.count / 2))
     _ = state.press(["."])
     #expect(state.failoverTimeline(state.size).window == start)
     for _ in 0..<200 { _ = state.press([","]) }
@@ -358,7 +358,7 @@ func lossStatus() throws {
     var state = try FailoverFixture.console(now: 9_750, panel: .queues)
     state[FailoverPanel.self].faultedNodes = []
     _ = state.press(["s"])
-    func see(_ now: Double) {
+    func see(_ now: Milliseconds) {
         let next = answer(now, state)
         _ = state.update(.monitor(next), at: next.time)
     }

@@ -123,11 +123,11 @@ func statusLine(columns: Int, rows: Int) {
 @Test(
     "a time that is known by its bounds is told by them",
     arguments: [
-        (0.0, 1_350.0, "under 1.4 s"), (900, 3_040, "0.9–3.1 s"), (12_300, 14_010, "12–15 s"),
+        (0, 1_350, "under 1.4 s"), (900, 3_040, "0.9–3.1 s"), (12_300, 14_010, "12–15 s"),
         (7_050, nil, "over 7.0 s"),
         (0, 12_010, "under 13 s"),
-    ] as [(Double, Double?, String)])
-func bounds(least: Double, most: Double?, text: String) {
+    ] as [(Milliseconds, Milliseconds?, String)])
+func bounds(least: Milliseconds, most: Milliseconds?, text: String) {
     var timeline = ClusterTimeline(now: 20_000, wallClock: 0)
     timeline.queues = [.init(vhost: "/", name: "q", type: "quorum", leader: most.map { _ in "b" })]
     timeline.events = [.init(at: 20_000 - least, kind: .leaderLost, node: "a", vhost: "/", queue: "q")]
@@ -196,14 +196,14 @@ func hugeTimes() throws {
         return try Fixture.console(monitor: monitor, panel: .failover)
     }
     var answer = FailoverFixture.answer(now: 17_000)
-    answer.now = 1e300
+    answer.now = Milliseconds(1e300)
     #expect(try console(answer).lines[0].contains("warren2 down 999d"))
 
     // The leader of a queue whose confirms are not known is lost in a far future.
     answer = FailoverFixture.answer(now: 17_000)
     answer.queues[0].confirms = []
     answer.queues[0].leader = nil
-    answer.events.append(FailoverFixture.event(1e300, .leaderLost, "warren2", queue: "orders.eu"))
+    answer.events.append(FailoverFixture.event(Milliseconds(1e300), .leaderLost, "warren2", queue: "orders.eu"))
     #expect(try console(answer).lines.contains { $0.hasSuffix("unknown │") })
 }
 

@@ -29,7 +29,7 @@ private struct PolledCluster {
     /// Polls the nodes, and with `leaders` the queue too.
     mutating func poll(leaders: Bool = true) {
         now += .seconds(1)
-        let time = now / .milliseconds(1)
+        let time = Milliseconds(now)
         var queue = Fixture.queue("orders", "quorum", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 1)
         let members = nodes.prefix(3)
         queue.leader = "mq-1"

@@ -307,7 +307,8 @@ struct BrowserTests {
         message.properties.headers = ["x-death": .array(deaths.map(FieldValue.table)), "reason": .string("timeout")]
         #expect(Grouping.cause.label(of: message) == "rejected from orders")
         #expect(try MessageSelection(parsing: "header.reason=timeout reason=rejected origin=orders").matches(message))
-        #expect(Grouping.all(for: [message]).last?.label(of: message) == "timeout")
+        let entry = MessageLog.Entry(number: 1, message, group: "")
+        #expect(Grouping.all(for: [entry]).last?.label(of: message) == "timeout")
     }
 
     @Test("a text is shown as it was sent, with its blanks and long lines")

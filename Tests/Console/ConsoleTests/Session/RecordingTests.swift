@@ -138,9 +138,10 @@ private func watched() throws -> ConsoleState {
         let electionsPerStep = isOverfull ? ClusterLog.maxEvents / 2 : 1
         var state = try Fixture.console()
         for step in 1...3 {
-            var timeline = ClusterTimeline(now: Double(step) * 5_000, wallClock: 0)
+            var timeline = ClusterTimeline(now: Milliseconds(step) * 5_000, wallClock: 0)
             timeline.events = (0..<electionsPerStep).map { number in
-                ClusterTimeline.Event(at: timeline.now - Double(number), kind: .leaderElected, node: "b", queue: "q")
+                ClusterTimeline.Event(
+                    at: timeline.now - Milliseconds(number), kind: .leaderElected, node: "b", queue: "q")
             }
             var monitor = state.monitor
             monitor.time += .seconds(5)
@@ -162,8 +163,8 @@ private func watched() throws -> ConsoleState {
             var monitor = state.monitor
             monitor.time = .seconds(60 + 5 * step)
             monitor.status = (4...5).contains(step) ? .unreachable(.unreachable("mq", reason: "no route")) : .live
-            let time = monitor.time / .milliseconds(1)
-            observer.advance(to: time, wallClock: time / 1_000)
+            let time = Milliseconds(monitor.time)
+            observer.advance(to: time, wallClock: time.inSeconds)
             if monitor.status == .live {
                 observer.record(
                     NodeSignal(node: "rabbit@mq-1", from: time, to: time, answer: .init(monitor.nodes.value ?? [])))

@@ -11,16 +11,17 @@ import WarrenTerminal
 
 /// An embedded cluster of three nodes. The user crashes warren2 at 10,000 ms.
 enum FailoverFixture {
-    static let incident = 10_000.0
+    static let incident: Milliseconds = 10_000
     static let nodes = ["warren1", "warren2", "warren3"]
 
     static func queue(
-        _ name: String, _ type: QueueType, _ pattern: [Int], silent: Range<Double>?, leader: String?, members: [String],
-        online: [String], now: Double
+        _ name: String, _ type: QueueType, _ pattern: [Int], silent: Range<Milliseconds>?, leader: String?,
+        members: [String],
+        online: [String], now: Milliseconds
     ) -> ClusterTimeline.Queue {
         let start = max(4_000, now - 8_000)
         let confirms = (0..<Int((now - start) / 10)).map { bucket -> Int in
-            let time = start + Double(bucket) * 10
+            let time = start + Milliseconds(bucket) * 10
             return silent?.contains(time) == true ? 0 : pattern[Int(time / 10) % pattern.count]
         }
         return ClusterTimeline.Queue(
@@ -29,7 +30,8 @@ enum FailoverFixture {
     }
 
     static func event(
-        _ offset: Double, _ kind: ClusterTimeline.Event.Kind, _ node: String, queue: String? = nil, term: Int? = nil,
+        _ offset: Milliseconds, _ kind: ClusterTimeline.Event.Kind, _ node: String, queue: String? = nil,
+        term: Int? = nil,
         by person: Bool = false, _ text: String = ""
     ) -> ClusterTimeline.Event {
         ClusterTimeline.Event(
@@ -64,7 +66,7 @@ enum FailoverFixture {
     }
 
     /// The recorder's answer at a time.
-    static func answer(now: Double) -> ClusterTimeline {
+    static func answer(now: Milliseconds) -> ClusterTimeline {
         let isBefore = now < incident
         // 2025-11-27 11:02:14 UTC.
         var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - incident) / 1_000)
@@ -97,12 +99,12 @@ enum FailoverFixture {
 
     /// The monitor of the embedded engine at a time of the recorder. The monitor's own clock is 50 s ahead.
     static func monitor(
-        now: Double = 17_000, _ change: (inout MonitorState) -> Void = { _ in }
+        now: Milliseconds = 17_000, _ change: (inout MonitorState) -> Void = { _ in }
     ) -> MonitorState {
         var capabilities = EndpointCapabilities.embedded(version: "1")
         capabilities.injectsFaults = true
         capabilities.recordsTimeline = true
-        let time = Duration.milliseconds(Int(50_000 + now))
+        let time = Duration(recorded: 50_000 + now)
         return Fixture.monitor(
             { monitor in
                 monitor.endpoint = "demo@local"
@@ -141,7 +143,7 @@ enum FailoverFixture {
 
     /// A console that has watched the cluster until `now`, with an update every 250 ms.
     static func console(
-        now: Double = 17_000, columns: Int = 80, rows: Int = 24, isReadOnly: Bool = false,
+        now: Milliseconds = 17_000, columns: Int = 80, rows: Int = 24, isReadOnly: Bool = false,
         panel: PanelID = .failover, _ change: (inout MonitorState) -> Void = { _ in }
     ) throws -> ConsoleState {
         let settings = ConsoleSettings(themes: try Fixture.themes.get(), isReadOnly: isReadOnly)
@@ -150,7 +152,7 @@ enum FailoverFixture {
             settings: settings, monitor: first, size: Size(columns: columns, rows: rows), panel: panel)
         state[FailoverPanel.self].faultedNodes = ["warren2"]
         var examiner = Examiner()
-        for time in stride(from: 9_500, through: now, by: 250) {
+        for time in stride(from: 9_500, through: now.count, by: 250).map({ Milliseconds($0) }) {
             var next = monitor(now: time, change)
             next.clusterLog = state.monitor.clusterLog
             if time > 9_500 { next.clusterLog.merge(answer(now: time)) }

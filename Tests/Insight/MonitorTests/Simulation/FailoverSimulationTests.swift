@@ -278,7 +278,7 @@ private struct Referee {
     private mutating func checkPast() {
         let log = state.clusterLog
         let history = history
-        func times(_ from: Double, _ to: Double, widened by: Double) -> StrideThrough<Double> {
+        func times(_ from: Milliseconds, _ to: Milliseconds, widened by: Double) -> StrideThrough<Double> {
             stride(from: console.time(from) - by, through: console.time(to) + by, by: 0.25)
         }
         /// A period is true throughout, and has not begun earlier nor ended later than it says.

@@ -87,7 +87,7 @@ struct SimulatedConsole: CustomStringConvertible {
     }
 
     /// The time of the history for milliseconds of the monitor.
-    func time(_ milliseconds: Double) -> Double { start + milliseconds / 1_000 }
+    func time(_ logged: Milliseconds) -> Double { start + logged.inSeconds }
 
     /// Runs until a time, or for a number of events.
     mutating func run(until end: Double, events: Int = .max) {

@@ -215,7 +215,7 @@ package struct TimelineReading: Sendable {
 
 extension Instant {
     /// The time in milliseconds, the unit of timelines.
-    package var milliseconds: Double { Double(nanoseconds) / 1_000_000 }
+    package var milliseconds: Milliseconds { Milliseconds(Double(nanoseconds) / 1_000_000) }
 }
 
 extension MetadataGroup {

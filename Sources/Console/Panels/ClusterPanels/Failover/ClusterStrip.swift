@@ -204,16 +204,18 @@ enum ClusterStrip {
         let timeSinceOutage = probe.end - lastOutageStart
         let marginCells = 2
         let usableCells = Double(cellCount - marginCells)
-        let cellMilliseconds = [1_000.0, 2_000, 5_000].first { timeSinceOutage < $0 * usableCells } ?? 1_000
-        // The time at which a cell begins, in milliseconds. The last cell contains the probe's latest time.
-        func cellStart(_ index: Int) -> Double {
-            let cellsUntilEnd = (probe.end / cellMilliseconds).rounded(.up)
-            return (cellsUntilEnd - Double(cellCount - index)) * cellMilliseconds
+        let cellWidths: [Milliseconds] = [1_000, 2_000, 5_000]
+        let cellWidth = cellWidths.first { timeSinceOutage < $0 * usableCells } ?? cellWidths[0]
+        // The time at which a cell begins. The last cell contains the probe's latest time.
+        func cellStart(_ index: Int) -> Milliseconds {
+            let cellsUntilEnd = (probe.end / cellWidth).rounded(.up)
+            return cellWidth * (cellsUntilEnd - Double(cellCount - index))
         }
         // Write the clock time above every 20th cell. The time is 8 columns wide.
         for index in stride(from: 0, to: cellCount - 8, by: 20) {
             canvas.put(
-                state.clock.time(state.monitor.wallClock + cellStart(index) / 1_000), .dim, column: labelWidth + index,
+                state.clock.time(state.monitor.wallClock + cellStart(index).inSeconds), .dim,
+                column: labelWidth + index,
                 row: 0)
         }
         canvas.put("LONGEST", .header, endingAt: size.columns, row: 0)
@@ -259,9 +261,8 @@ enum ClusterStrip {
 }
 
 extension ProbeReading.Line {
-    /// The outage that is still under way at the time `end`, or else the longest one; nil if there was none. Times are
-    /// in milliseconds.
-    func shownOutage(until end: Double) -> (length: Double, isOver: Bool)? {
+    /// The outage that is still under way at the time `end`, or else the longest one; nil if there was none.
+    func shownOutage(until end: Milliseconds) -> (length: Milliseconds, isOver: Bool)? {
         if let lastOutage = outages.last, lastOutage.to == nil { return (end - lastOutage.from, false) }
         let lengths = outages.compactMap { outage in outage.to.map { $0 - outage.from } }
         guard let longest = lengths.max() else { return nil }

@@ -48,7 +48,7 @@ extension NodeLane.Phase {
 
 extension FailoverTimeline.QueueLine {
     /// A queue that still has no leader after this time is shown as critical.
-    private static let criticalLeaderlessMilliseconds = 100.0
+    private static let criticalLeaderlessTime: Milliseconds = 100
 
     var outageRole: ThemeRole {
         switch outage {
@@ -67,6 +67,6 @@ extension FailoverTimeline.QueueLine {
             if leader != nil { return .good }
             return hasNoLeader ? .critical : .warning
         }
-        return hasNoLeader && leaderlessTime.least >= Self.criticalLeaderlessMilliseconds ? .critical : .warning
+        return hasNoLeader && leaderlessTime.least >= Self.criticalLeaderlessTime ? .critical : .warning
     }
 }

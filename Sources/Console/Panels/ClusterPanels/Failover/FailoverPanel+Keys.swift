@@ -28,9 +28,9 @@ extension PanelContext {
             return "\(nameAndState) \(exactAge)"
         }
         // The state changed at some time between two polls. If they were far apart, the age is marked with ">".
-        let maxUncertaintyMilliseconds = 3_000.0
+        let maxUncertainty: Milliseconds = 3_000
         let uncertainty = node.notBefore.map { previousPollAt in since - previousPollAt } ?? .infinity
-        let isExact = uncertainty < maxUncertaintyMilliseconds
+        let isExact = uncertainty < maxUncertainty
         let age = Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since)))
         return "\(nameAndState) \(isExact ? "" : ">")\(age)"
     }

@@ -62,8 +62,8 @@ package struct FailoverPanel: BackgroundPanel {
         package var recording: ClusterLog
         /// The incident that the timeline shows. If nil, it shows the last seconds before it was frozen.
         var incident: Incident?
-        /// How far the window was moved, in milliseconds; negative if earlier.
-        var shift = 0.0
+        /// How far the window was moved; negative if earlier.
+        var shift: Milliseconds = 0
         /// True if the timeline froze by itself after an incident, and false if the user froze it. An automatic freeze
         /// ends on a new incident.
         var isAutomatic: Bool
@@ -83,7 +83,7 @@ package struct FailoverPanel: BackgroundPanel {
     var faultedNodes: Set<String> = []
     /// The time of the newest incident that needs no further announcement in the status line; nil until the first data
     /// about the cluster has arrived.
-    var announcedIncidentAt: Double?
+    var announcedIncidentAt: Milliseconds?
     /// The status message that announced the newest incident.
     package var incidentStatus: StatusMessage?
     package var part = Part.queues
@@ -96,9 +96,9 @@ package struct FailoverPanel: BackgroundPanel {
 
     package private(set) var frozen: Frozen?
     /// The time of the incident that the user has dismissed in order to return to live data.
-    private var dismissedIncidentAt: Double?
+    private var dismissedIncidentAt: Milliseconds?
     /// The time of the newest incident or repair.
-    private var lastChangeAt: Double?
+    private var lastChangeAt: Milliseconds?
     /// Whether the user views a past moment at which the newest incident can no longer be drawn.
     private var hasExpired = false
 
@@ -182,7 +182,7 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// When the user views the past, an incident is shown for this long after it happened. Soon after that, the
     /// recording no longer has the confirms from the time of the incident.
-    private static let pastIncidentMilliseconds = 55_000.0
+    private static let incidentLifetime: Milliseconds = 55_000
 
     /// Updates the panel while the user views an earlier state of the monitor. Nothing is frozen then,
     /// so the incident's age alone decides whether it is shown.
@@ -190,7 +190,7 @@ package struct FailoverPanel: BackgroundPanel {
         let recording = monitor.clusterLog
         frozen = nil
         if !recording.isPolled, let incident = recording.incidents.last {
-            hasExpired = recording.now - incident.at > Self.pastIncidentMilliseconds
+            hasExpired = recording.now - incident.at > Self.incidentLifetime
         } else {
             hasExpired = false
         }
@@ -226,9 +226,8 @@ package struct FailoverPanel: BackgroundPanel {
         }
         guard let frozenTimeline = frozen else { return false }
         let window = timeline(monitor, width: width).window
-        let millisecondsPerCell = window.cell
         let cellsPerStep = Double(max(1, window.count / 2))
-        let newShift = frozenTimeline.shift + Double(step) * millisecondsPerCell * cellsPerStep
+        let newShift = frozenTimeline.shift + window.cell * (Double(step) * cellsPerStep)
         let newWindow = window.moved(by: newShift - frozenTimeline.shift)
         let now = frozenTimeline.recording.now
         let oldestTime = min(now - Self.maxScrollBack, frozenTimeline.incident?.begin ?? now)
@@ -242,8 +241,8 @@ package struct FailoverPanel: BackgroundPanel {
         return true
     }
 
-    /// How far back the window can be moved without an incident, in milliseconds.
-    private static let maxScrollBack = Double(ClusterTimeline.secondsMax) * 1_000
+    /// How far back the window can be moved without an incident.
+    private static let maxScrollBack = Milliseconds(seconds: Double(ClusterTimeline.secondsMax))
 
     /// Freezes the timeline on an incident that the user has chosen, until the user returns to live data.
     package mutating func show(_ incident: Incident, _ monitor: MonitorState) {

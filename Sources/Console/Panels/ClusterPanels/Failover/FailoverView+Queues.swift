@@ -177,7 +177,7 @@ extension FailoverView {
         if let cells = queue.gap { return cells }
         guard let gap = queue.outage.gap else { return nil }
         let end = gap.to ?? gap.from
-        guard let cell = window.place(of: (gap.from + end) / 2) else { return nil }
+        guard let cell = window.place(of: (gap.from + end) * 0.5) else { return nil }
         return cell..<cell + 1
     }
 
@@ -195,8 +195,7 @@ extension FailoverView {
         of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let cellMilliseconds = window.cell
-        let rates = queue.confirms.map { count in count.map { Double($0) * 1_000 / cellMilliseconds } }
+        let rates = queue.confirms.map { count in count.map { Double($0) / window.cell.inSeconds } }
         // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
         let top = FilledChart.roundTop(of: rates.map { rate in rate.map { $0 * 1.2 } })
         let chart = FilledChart(rates, state.showsOldFigures ? .stale : .confirm, top: top)
@@ -248,8 +247,7 @@ extension FailoverView {
     ) {
         let confirmCounts = queue.confirms.compactMap { $0 }
         guard !confirmCounts.isEmpty else { return (Figures.notProvided, .dim) }
-        let milliseconds = Double(confirmCounts.count) * timeline.window.cell
-        let seconds = milliseconds / 1_000
+        let seconds = timeline.window.cell.inSeconds * Double(confirmCounts.count)
         return (Figures.rate(confirmCounts.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
     }
 

@@ -198,7 +198,7 @@ enum FailoverView {
         let log = state.monitor.clusterLog
         let downNodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
         let leaderlessQueues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
-        typealias Failure = (name: String, word: String, since: Double?)
+        typealias Failure = (name: String, word: String, since: Milliseconds?)
         let nodeFailures = downNodes.map { node -> Failure in
             (node.name, node.state == .crashed ? "down" : node.state.rawValue, node.since)
         }
@@ -287,15 +287,17 @@ enum FailoverView {
     ) {
         let window = timeline.window
         // Keep the labels ten cells apart.
-        let minStep = 10.0 * window.cell
-        let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]
+        let minStep = window.cell * 10
+        let steps: [Milliseconds] = [
+            100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000,
+        ]
         let step = steps.first { $0 >= minStep } ?? minStep
         // The origin is later than the incident only if the window has moved on to the repair.
         let showsRepair = window.origin > (timeline.incident?.at ?? .infinity)
         let originLabel = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
         var firstFreeColumn = 0
-        // Milliseconds from the origin, starting at the first multiple of `step` inside the window.
-        var tick = (((window.start - window.origin) / step).rounded(.up)) * step
+        // The time from the origin, starting at the first multiple of `step` inside the window.
+        var tick = step * ((window.start - window.origin) / step).rounded(.up)
         while tick <= window.end - window.origin {
             let cellIndex = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
             let text = tick == 0 ? originLabel : tickLabel(tick)
@@ -307,17 +309,17 @@ enum FailoverView {
         }
     }
 
-    private static func cellDurationText(_ milliseconds: Double) -> String {
-        milliseconds < 1_000 ? "\(Int(milliseconds)) ms" : "\((milliseconds / 1_000).formatted()) s"
+    private static func cellDurationText(_ width: Milliseconds) -> String {
+        width < 1_000 ? "\(Int(width.count)) ms" : "\(width.inSeconds.formatted()) s"
     }
 
     /// A time relative to the origin of the axis, such as "-0.5s", "+2.0s" or "+20s".
-    private static func tickLabel(_ milliseconds: Double) -> String {
-        let tenths = Int((abs(milliseconds) / 100).rounded())
+    private static func tickLabel(_ time: Milliseconds) -> String {
+        let tenths = Int((time.magnitude.count / 100).rounded())
         // From ten seconds on, whole seconds are written without a decimal.
         let omitsDecimal = tenths % 10 == 0 && tenths >= 100
         let number = omitsDecimal ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
-        return (milliseconds < 0 ? "-" : "+") + number + "s"
+        return (time < 0 ? "-" : "+") + number + "s"
     }
 
     /// Draws a node's row of the timeline: its name, its phase in each cell, and its current state.

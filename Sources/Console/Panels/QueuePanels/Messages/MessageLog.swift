@@ -19,7 +19,7 @@ package struct MessageLog: Sendable {
         private static let maxBodyFields = 16
         private static let maxScannedBytes = 2_048
 
-        fileprivate init(number: Int, _ message: ReadMessage, group: String) {
+        init(number: Int, _ message: ReadMessage, group: String) {
             self.number = number
             self.message = message
             self.group = group
