@@ -260,7 +260,7 @@ def run_tests(checkout, *mode, pytest_script="", download_status=0, skipped_test
     checkout.write_program("Tests/Tools/build", "")
     checkout.write_program("Tests/Tools/headers.py", "")
     checkout.write_program("Tests/Tools/prepare", '[ "$1" != python ] || echo python')
-    checkout.write_program("bin/python", f'case $3 in 3.10) ;; 4.3) exit {download_status} ;; *) "{sys.executable}" "$@" ;; esac')
+    checkout.write_program("bin/python", f'case $3 in 4.3) exit {download_status} ;; [34].*) ;; *) "{sys.executable}" "$@" ;; esac')
     done = checkout.run("Tests/run", *mode)
     return done.returncode, "".join(done.stdout.splitlines()[-1:])
 
@@ -281,6 +281,12 @@ def test_the_rest_needs_a_plain_run_and_fails_if_it_misses_a_test_that_was_skipp
 def test_a_step_that_fails_without_a_report_fails_the_run(checkout):
     status, line = run_tests(checkout, pytest_script="exit 2")
     assert status == 1 and line.startswith("1 of 3 steps FAILED")
+
+
+def test_a_part_of_the_long_run_runs_alone_and_an_unknown_one_is_refused(checkout):
+    status, line = run_tests(checkout, "long", "failover", "upgrade", pytest_script="exit 2")
+    assert status == 1 and line.startswith("2 of 2 steps FAILED")
+    assert run_tests(checkout, "long", "fail")[0] == 2
 
 
 def test_ctrl_c_ends_the_run_even_if_the_step_handles_it(checkout):
