@@ -197,6 +197,8 @@ struct RecordingEncoder {
 struct RecordingDecoder {
     /// A damaged file may have any precision, so it is clamped to this range.
     private static let precisionRange: ClosedRange<Milliseconds> = 1...1_000_000
+    /// A step of a queue's traffic with a higher number would be centuries away, and is dropped.
+    private static let maxStep: UInt = 2_000_000_000
 
     private(set) var moments: [Moment] = []
     private(set) var events: [LoggedEvent] = []
@@ -224,7 +226,8 @@ struct RecordingDecoder {
         state.timeline.sampledAt = state.time
         state.detail.error = .notRecorded
         let queues = applyQueues(of: line)
-        moments.append(Moment(state: state, queues: queues, timeline: timeline, flows: line.flows ?? []))
+        let flows = (line.flows ?? []).keepingSteps { _, step in step.magnitude < Self.maxStep }
+        moments.append(Moment(state: state, queues: queues, timeline: timeline, flows: flows))
     }
 
     private mutating func applyLists(of line: RecordingLine) {

@@ -506,20 +506,24 @@ private struct Report {
             // A pause that began with the loss of the leader shares its row.
             let leaderlessRows = periods.map { period in
                 let index = pauses.firstIndex { ($0.from - period.from).magnitude <= DeliveryPause.minLength }
-                return outage(of: id.name, leaderless: period, pause: index.map { pauses.remove(at: $0) })
+                return outage(of: id, leaderless: period, pause: index.map { pauses.remove(at: $0) })
             }
             return leaderlessRows + pauses.map { outage(of: id.name, pause: $0) } + confinements(of: id)
         }
         return outages.sorted { $0.outage.milliseconds > $1.outage.milliseconds }
     }
 
-    private func outage(of name: String, leaderless period: ClusterLog.Period, pause: DeliveryPause?) -> QueueOutage {
+    private func outage(of id: QueueID, leaderless period: ClusterLog.Period, pause: DeliveryPause?) -> QueueOutage {
+        let name = id.name
+        let observedSteps = log.flows[queue: id]?.samples.keys.map(QueueFlow.start) ?? []
+        let wasObserved = observedSteps.contains { $0 > period.from && $0 < period.until + DeliveryPause.minLength }
+        let pauseCells = pause.map(cells) ?? [wasObserved ? "none seen" : "not measured", ""]
         let start = startText(of: period)
         let length = lengthText(of: period)
         var outage: Interruption = ("\(name) was unavailable from \(start) for \(length)", period.likelyLength)
         if let pause, pause.length > period.likelyLength { outage = self.outage(of: name, pause: pause).outage }
         return QueueOutage(
-            name: name, cells: [name, "\(start) on \(period.begin.node)", length, ""] + cells(of: pause), outage: outage
+            name: name, cells: [name, "\(start) on \(period.begin.node)", length, ""] + pauseCells, outage: outage
         )
     }
 
@@ -532,9 +536,8 @@ private struct Report {
     }
 
     /// The cells "Without a delivery" and "Explanation".
-    private func cells(of pause: DeliveryPause?) -> [String] {
-        guard let pause else { return [log.flows.isEmpty ? "not measured" : "none seen", ""] }
-        return [
+    private func cells(of pause: DeliveryPause) -> [String] {
+        [
             FailoverWords.length(of: pause),
             FailoverWords.cause(of: pause, in: log, on: LocalClock(offset: utcOffset)) ?? "",
         ]

@@ -59,6 +59,17 @@ struct QueueUseTests {
         #expect(watch.unused == ["abandoned"])
     }
 
+    @Test("a queue is not unused if the dead letters of another one reach it by their own routing key")
+    func defaultExchange() throws {
+        let watch = try watch { scene in
+            scene.consumed("work", ["x-dead-letter-exchange": ""])
+            scene.exchange("shop", "direct", to: ["work"])
+            scene.queue("key")
+            scene.queue("old", ["x-dead-letter-exchange": ""])
+        }
+        #expect(watch.unused == ["old"])
+    }
+
     @Test("without the routes, an idle queue is neither used nor unused", arguments: [Source.bindings, .policies])
     func unknown(source: Source) throws {
         let watch = try watch { scene in

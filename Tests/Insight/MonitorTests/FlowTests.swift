@@ -63,6 +63,23 @@ import WarrenReports
         #expect(timeline.queues.first { $0.id.name == "payments" }?.flow?.delivery == .moving)
     }
 
+    @Test("messages that stand still without a failure are not called moving")
+    func waiting() {
+        var log = ClusterLog()
+        log.advance(to: 600_000, wallClock: 0)
+        var flow = QueueFlow(id: id("late"))
+        let newest = QueueFlow.index(at: log.now)
+        for age in 0..<24 {
+            let isStalled = age < 12
+            let rate = isStalled ? 0.0 : 5
+            flow.samples[newest - age] = .init(published: 5, delivered: rate, finished: rate, depth: isStalled ? 90 : 0)
+        }
+        log.flows = [flow]
+        let window = FailoverTimeline(log, width: 80).window
+        let line = FlowLine(of: flow.id, in: log, window: window, judging: log.now - 120_000...log.now)
+        #expect(line.delivery == .waiting)
+    }
+
     @Test("while the standby waits, the time at which it will take over is named")
     func standbyForecast() throws {
         let failedAt = try #require(try log("standby").incidents.first).at

@@ -139,8 +139,8 @@ import WarrenReports
         func answer(_ clients: ClosedClients?) -> String { gate(.safeToStop, [feed], clients: clients).lines[0] }
         #expect(answer(deleting) == "a safe to stop: no")
         #expect(answer(nil) == "a safe to stop: unknown")
-        #expect(answer(ClosedClients(undecidedQueues: ["feed"])) == "a safe to stop: unknown")
-        #expect(answer(ClosedClients()) == "a safe to stop: yes")
+        #expect(answer(ClosedClients()) == "a safe to stop: unknown")
+        #expect(answer(ClosedClients(consumedElsewhere: [feed.id])) == "a safe to stop: yes")
         feed.messages = 0
         #expect(answer(deleting) == "a safe to stop: yes")
     }

@@ -9,23 +9,24 @@ actor FigureSource {
     /// of 5 s have its own.
     private static let lifetimeFactor = 10
     private static let lifetimes = Duration.seconds(3)...Duration.seconds(25)
-    /// Older figures are not used. RabbitMQ's own caches can be as old.
-    private static let maxAge = Duration.seconds(30)
+    /// Older figures are not used. It allows for the longest lifetime, a polling interval and a slow scrape.
+    private static let maxAge = Duration.seconds(45)
     /// The time between the first two scrapes, from which the first rates come.
     private static let firstInterval = Duration.seconds(1)
 
     private let origin = ContinuousClock.now
     private var ledger = CounterLedger()
     private var latest: (figures: BrokerFigures, at: ContinuousClock.Instant, lifetime: Duration)?
-    private var pending: Task<Void, Never>?
+    private var pending: (task: Task<Void, Never>, since: ContinuousClock.Instant)?
 
-    /// Starts a scrape if one is due, and waits for it for at most `patience`.
+    /// Starts a scrape if one is due, and waits until it has run for `patience`. So a node that hangs delays a series
+    /// of requests only once.
     ///
     /// - Parameter countsByQueue: See ``CounterLedger/add(_:countsByQueue:at:)``.
     func figures(patience: Duration, countsByQueue: Bool, scrape: @escaping Scrape) async -> BrokerFigures {
         let isDue = latest.map { .now - $0.at >= $0.lifetime } ?? true
-        if isDue, pending == nil { pending = Task { await refresh(countsByQueue: countsByQueue, scrape) } }
-        await pending?.wait(atMost: patience)
+        if isDue, pending == nil { pending = (Task { await refresh(countsByQueue: countsByQueue, scrape) }, .now) }
+        if let pending { await pending.task.wait(atMost: max(.zero, patience - (.now - pending.since))) }
         guard let latest, .now - latest.at < Self.maxAge else {
             return BrokerFigures(problem: "the nodes have not sent their metrics in time")
         }

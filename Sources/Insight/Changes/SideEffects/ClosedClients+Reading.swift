@@ -40,13 +40,33 @@ extension SideEffectReader {
         }
         let effects = finder.effects
         var otherEffects = SideEffects(overflows: effects.overflows, warnings: effects.warnings)
-        let undecidedQueues = otherEffects.warnings.removeValue(forKey: .unknownConsumers)
+        // The gate names such queues itself, if they hold messages.
+        otherEffects.warnings[.unknownConsumers] = nil
         var notes = otherEffects.sentences
         if !finder.requeuingQueues.isEmpty {
             let names = finder.requeuingQueues.map(\.name).listed
             notes.insert("any messages that its clients hold from \(names) are requeued", at: 0)
         }
         return ClosedClients(
-            deletedQueues: effects.autoDeleteQueues.map(\.id), undecidedQueues: undecidedQueues ?? [], notes: notes)
+            deletedQueues: effects.autoDeleteQueues.map(\.id),
+            consumedElsewhere: try await queuesConsumed(awayFrom: node), notes: notes)
+    }
+
+    /// The list of connections may be incomplete, so a consumer counts only if its connection is listed on another
+    /// node.
+    private mutating func queuesConsumed(awayFrom node: String) async throws(EndpointError) -> Set<QueueID> {
+        let connections = try await answer { topology throws(TopologyExcerpt.Part) in try topology.connections() }
+        let namesElsewhere = Set(connections.filter { $0.node != nil && $0.node != node }.map(\.name))
+        guard !namesElsewhere.isEmpty else { return [] }
+        do throws(EndpointError) {
+            let consumers = try await endpoint.consumers(vhost: nil)
+            let consumersElsewhere = consumers.filter {
+                $0.channelDetails?.connectionName.map(namesElsewhere.contains) == true
+            }
+            return Set(consumersElsewhere.compactMap(\.queue))
+        } catch .refused {
+            // RabbitMQ refuses to list consumers while its statistics are switched off.
+            return []
+        }
     }
 }

@@ -376,7 +376,10 @@ struct TopologyExcerpt: Sendable {
             exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
         case .consumers(let vhost):
             do throws(EndpointError) {
-                consumersByVhost[vhost] = try await endpoint.consumers(vhost: vhost)
+                let consumers = try await endpoint.consumers(vhost: vhost)
+                // The consumers in the metrics have no connection, so they do not show what closing one would do.
+                let areFromMetrics = consumers.contains { $0.channelDetails?.isUntraceable == true }
+                consumersByVhost[vhost] = .some(areFromMetrics ? nil : consumers)
             } catch .refused {
                 // RabbitMQ refuses to list consumers while its statistics are switched off.
                 consumersByVhost[vhost] = .some(nil)

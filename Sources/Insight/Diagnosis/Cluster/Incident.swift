@@ -76,9 +76,9 @@ extension ClusterLog {
         restarts(in: incident).first { queue.members == [$0.node] }
     }
 
-    /// The last event since `time` in which a partition confined a queue to its small side.
-    package func confinement(of queue: QueueID, since time: Milliseconds) -> ClusterTimeline.Event? {
-        events.last { $0.kind == .confined && $0.at >= time && $0.isAbout(queue) }
+    /// The last event during `times` in which a partition confined a queue to its small side.
+    package func confinement(of queue: QueueID, during times: ClosedRange<Milliseconds>) -> ClusterTimeline.Event? {
+        events.last { $0.kind == .confined && times.contains($0.at) && $0.isAbout(queue) }
     }
 
     /// Whether a queue is down now, or has been down since an incident began. A queue is down if no member can take

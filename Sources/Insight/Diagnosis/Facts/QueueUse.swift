@@ -13,8 +13,11 @@ extension Facts {
     /// The use of each queue. A queue is left out if the readings do not prove either answer. O(n).
     var queueUses: [QueueID: QueueUse] {
         let standbys = standbyQueues
+        let queues = observed.queues.ids.compactMap(queue)
+        // The metrics omit the counter of a queue that has had no delivery.
+        let countsDeliveries = queues.contains { $0.record.screening?.entry.delivered != nil }
         var uses: [QueueID: QueueUse] = [:]
-        for id in observed.queues.ids { uses[id] = queue(id)?.use(standbys: standbys) }
+        for queue in queues { uses[queue.id] = queue.use(standbys: standbys, countsDeliveries: countsDeliveries) }
         return uses
     }
 
@@ -31,10 +34,15 @@ extension Facts {
         var entrances: Set<Entrance> = []
         for (id, record) in observed.queues.records {
             guard let exchange = record.rules?.deadLetterExchange else { continue }
-            // Without a key of its own, a dead letter that goes through the default exchange returns to its queue.
-            if exchange.isEmpty, record.rules?.deadLetterKey == nil { continue }
-            entrances.insert(
-                Entrance(exchange: ObjectID(vhost: id.vhost, name: exchange), key: record.rules?.deadLetterKey?.exact))
+            let target = ObjectID(vhost: id.vhost, name: exchange)
+            guard exchange.isEmpty, record.rules?.deadLetterKey == nil else {
+                entrances.insert(Entrance(exchange: target, key: record.rules?.deadLetterKey?.exact))
+                continue
+            }
+            // A dead letter keeps its routing key, by which the default exchange chooses a queue.
+            for case let key? in routing.keys(into: id) where key.exact != id.name.exact {
+                entrances.insert(Entrance(exchange: target, key: key.exact))
+            }
         }
         for (id, exchange) in routing.exchanges {
             guard let alternate = exchange.alternate else { continue }
@@ -49,13 +57,22 @@ extension Facts {
 }
 
 extension QueueFacts {
-    fileprivate func use(standbys: Set<QueueID>?) -> QueueUse? {
-        let hasHadTraffic = history.rows.count > 1
+    /// - Parameter countsDeliveries: Whether the list of counts of a large broker includes the deliveries.
+    fileprivate func use(standbys: Set<QueueID>?, countsDeliveries: Bool) -> QueueUse? {
         if latest.total > 0 || record.consumedAt != nil || hasHadTraffic || isMeantToIdle { return .used }
         guard let standbys, !isNewerThanRouting else { return nil }
         if standbys.contains(id) || role == .delay { return .used }
-        guard record.rules != nil, record.consumerCount == 0, isServing, let quietTime else { return nil }
+        guard record.rules != nil, record.consumerCount == 0, isServing,
+            let quietTime = quietTime(countsDeliveries: countsDeliveries)
+        else { return nil }
         return .unused(for: quietTime)
+    }
+
+    private var hasHadTraffic: Bool {
+        let stats = record.info?.messageStats
+        let hasRate = [stats?.publish, stats?.deliverGet, stats?.getEmpty].contains { $0?.rate ?? 0 > 0 }
+        let haveCountsChanged = record.screening.map { $0.changedAt > record.firstSeen } ?? false
+        return history.rows.count > 1 || hasRate || haveCountsChanged
     }
 
     /// Whether its type or its name says that it may wait for a long time without a consumer.
@@ -67,11 +84,11 @@ extension QueueFacts {
     }
 
     /// For how long the queue's counters have been seen to stand still; nil if the broker reports none.
-    private var quietTime: Seconds? {
+    private func quietTime(countsDeliveries: Bool) -> Seconds? {
         guard let screening = record.screening else {
             return facts.hasCounters && history.last != nil ? history.span : nil
         }
-        let hasCounts = screening.entry.ready != nil && screening.entry.delivered != nil
-        return hasCounts ? facts.now - screening.changedAt : nil
+        let showsAllTraffic = screening.entry.ready != nil && countsDeliveries && !record.mayChangeUnseen
+        return showsAllTraffic ? facts.now - screening.changedAt : nil
     }
 }

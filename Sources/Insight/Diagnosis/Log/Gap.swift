@@ -95,7 +95,8 @@ package enum Gap: Hashable, Sendable, Codable {
     package var isEssential: Bool {
         switch self {
         case .failed(let source, _), .repeated(let source): Self.essentialLists.contains(source)
-        case .rationed(let source, let age, _): source == .queues && Seconds(age) > Timeline<Int>.maxGap
+        case .rationed(let source, let age, let interval):
+            source == .queues && Seconds(max(age, interval)) > Timeline<Int>.maxGap
         case .overdue(let sources): !Self.essentialLists.isDisjoint(with: sources)
         case .notRead, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .closedVhosts, .otherVhosts,
             .suspectsUnread, .depthsUnknown, .progressUnknown, .waitUnknown:

@@ -4,14 +4,15 @@ package import WarrenManagementModel
 package struct ClosedClients: Sendable {
     /// The auto-delete queues that lose their last consumer. They may be on any node.
     package let deletedQueues: [QueueID]
-    /// The names of the auto-delete queues whose consumers cannot be traced to a node.
-    package let undecidedQueues: Set<String>
+    /// The queues that are known to have a consumer on another node. The fate of any other auto-delete queue is
+    /// unknown.
+    package let consumedElsewhere: Set<QueueID>
     /// The other effects, as text. They are no reason to keep the node running.
     package let notes: [String]
 
-    package init(deletedQueues: [QueueID] = [], undecidedQueues: Set<String> = [], notes: [String] = []) {
+    package init(deletedQueues: [QueueID] = [], consumedElsewhere: Set<QueueID> = [], notes: [String] = []) {
         self.deletedQueues = deletedQueues
-        self.undecidedQueues = undecidedQueues
+        self.consumedElsewhere = consumedElsewhere
         self.notes = notes
     }
 }

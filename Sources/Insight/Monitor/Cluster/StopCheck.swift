@@ -282,7 +282,9 @@ package struct StopCheck: Hashable, Sendable {
         let candidates = queues.filter(\.mayLoseMessagesWithConsumer).map(\.id)
         let prediction = clients.isStale || clients.error != nil ? nil : clients.value
         let deleted = candidates.filter { prediction?.deletedQueues.contains($0) == true }
-        let undecided = candidates.filter { prediction?.undecidedQueues.contains($0.name) ?? true }
+        let undecided = candidates.filter {
+            !deleted.contains($0) && prediction?.consumedElsewhere.contains($0) != true
+        }
         let awaitsData = prediction == nil && clients.error?.isTemporary != false
         return [
             QueueRisk(kind: .deletedQueues, answer: .no, queues: deleted) {

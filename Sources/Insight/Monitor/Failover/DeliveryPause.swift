@@ -12,7 +12,7 @@ package struct DeliveryPause: Hashable, Sendable {
 
     /// Statistics that arrive late can look like a shorter pause.
     package static let minLength = QueueFlow.step * 3
-    /// A pause is put down to a failure only if it is this many times as long as the queue's pauses at other times.
+    /// A pause is put down to a failure only if it is this many times as long as the queue's earlier pauses.
     fileprivate static let margin = 1.25
 
     package var from: Milliseconds
@@ -28,7 +28,7 @@ package struct DeliveryPause: Hashable, Sendable {
 
 extension ClusterLog {
     /// The pauses of a queue that began during a failure of a node or a link, oldest first. A backlog without
-    /// consumers has none, and neither has a consumer that pauses as long at other times.
+    /// consumers has none, and neither has a consumer that has paused as long before.
     package func deliveryPauses(of queue: QueueID) -> [DeliveryPause] {
         guard let flow = flows[queue: queue] else { return [] }
         let failures = failureTimes
@@ -36,8 +36,9 @@ extension ClusterLog {
             failures.first { $0.overlaps(start - DeliveryPause.minLength...start + FlowWatch.reportingDelay) }
         }
         let standstills = flow.standstills(despiteReturnsAt: failures.map(\.upperBound).filter { $0 < now })
-        let usualLength = standstills.filter { failure(at: $0.from) == nil }.map(\.length).max() ?? 0
+        let ordinaryStandstills = standstills.filter { failure(at: $0.from) == nil }
         return standstills.compactMap { standstill in
+            let usualLength = ordinaryStandstills.filter { $0.from < standstill.from }.map(\.length).max() ?? 0
             guard let failure = failure(at: standstill.from), standstill.length >= DeliveryPause.minLength,
                 standstill.length > usualLength * DeliveryPause.margin
             else { return nil }
@@ -88,8 +89,9 @@ extension QueueFlow {
         let steps = samples.sorted { $0.key < $1.key }
         func isFalseStart(_ index: Int, _ sample: Sample) -> Bool {
             let followsReturn = returns.contains { (Self.start(of: index) - $0).magnitude <= FlowWatch.reportingDelay }
-            let next = steps.first { $0.key > index && $0.key - index <= Self.maxFalseStartSteps && !$0.value.isMoving }
-            return followsReturn && next?.value.depth ?? 0 > sample.depth
+            guard followsReturn else { return false }
+            let next = (1...Self.maxFalseStartSteps).compactMap { samples[index + $0] }.first { !$0.isMoving }
+            return next?.depth ?? 0 > sample.depth
         }
         let runs = steps.split { index, sample in
             guard !sample.isMoving else { return !isFalseStart(index, sample) }

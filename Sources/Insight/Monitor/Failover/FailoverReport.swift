@@ -20,7 +20,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         package var outageMilliseconds: Milliseconds?
         /// "ended", "lasting", "none", "idle" or "not_measured".
         package var outage: String
-        /// "paused", "moving", "idle" or "unknown", from the broker's counters; nil if its confirms are measured.
+        /// "paused", "moving", "waiting", "idle" or "unknown"; nil if its confirms are measured instead.
         package var delivery: String?
         /// For how long its messages were seen to wait without a delivery; nil unless it paused.
         package var pauseMilliseconds: Milliseconds?
@@ -73,6 +73,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
                 switch line.flow?.delivery {
                 case .paused: "paused"
                 case .moving: "moving"
+                case .waiting: "waiting"
                 case .idle: "idle"
                 case .unknown: "unknown"
                 case nil: nil

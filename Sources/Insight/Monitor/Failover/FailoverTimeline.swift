@@ -47,14 +47,18 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var isPartlyUnobserved = false
 
         /// Whether the incident is known to have done something to the queue.
-        package var isAffected: Bool { harm > (0, 0, 0) }
+        package var isAffected: Bool { harm > (0, 0, 0, 0) }
 
         /// The key by which the worst queues are sorted first.
-        fileprivate var harm: (pause: Milliseconds, unavailability: Int, leaderless: Milliseconds) {
+        fileprivate var harm:
+            (isStillDown: Int, interruption: Milliseconds, unavailability: Int, leaderless: Milliseconds)
+        {
             let unavailability =
                 if wasDown || isInMinority { 3 } else if smallSide != nil { 2 } else if leaderlessTime != nil { 1 } else
                 { 0 }
-            return (flow?.pause?.length ?? 0, unavailability, leaderlessTime?.least ?? 0)
+            let isStillDown = wasDown && leader == nil
+            let interruption = max(flow?.pause?.length ?? 0, downTime?.least ?? 0)
+            return (isStillDown ? 1 : 0, interruption, unavailability, leaderlessTime?.least ?? 0)
         }
 
         /// Whether the queue's confirms are measured.
@@ -178,7 +182,7 @@ package struct FailoverTimeline: Hashable, Sendable {
             line.flow = FlowLine(of: line.id, in: log, window: window, judging: times)
             let isStillApart = line.leader.flatMap { log.cluster[$0] }?.isApart == true
             let since = isStillApart ? -.infinity : start - Incident.consequenceSpan
-            line.smallSide = log.confinement(of: line.id, since: since)?.text
+            line.smallSide = log.confinement(of: line.id, during: since...times.upperBound)?.text
             return line
         }
         return lines.sorted { $0.harm > $1.harm }

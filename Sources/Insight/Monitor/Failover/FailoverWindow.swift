@@ -56,7 +56,7 @@ package struct FailoverWindow: Hashable, Sendable {
             let minLeadTime = Self.before
             let leadTime = max(minLeadTime, outage * Self.outageMarginShare)
             let maxCells = Int(Double(count) * Self.maxLeadingCellShare)
-            return max(1, min(Int(leadTime / cellWidth), maxCells))
+            return max(1, min(Int((leadTime / cellWidth).clamped), maxCells))
         }
         // Zoom in as far as possible while the outage and the recovery still fit.
         let minCellWidth = min(precision, Self.maxPrecision) * Self.finestShare

@@ -6,9 +6,11 @@ package struct FlowLine: Hashable, Sendable {
     package enum Delivery: Hashable, Sendable {
         /// The longest pause.
         case paused(DeliveryPause)
-        /// Consumers got messages, and did not pause for unusually long.
+        /// Consumers got messages, and no message waited for long without a delivery.
         case moving
-        /// Nothing was delivered, but nothing was expected to be.
+        /// Messages waited without a delivery, but nothing shows that a failure was the cause.
+        case waiting
+        /// The queue had neither a backlog nor deliveries.
         case idle
         /// A pause could have been missed.
         case unknown
@@ -53,12 +55,14 @@ package struct FlowLine: Hashable, Sendable {
         _ samples: [Int: QueueFlow.Sample], during times: ClosedRange<Milliseconds>, now: Milliseconds
     ) -> Delivery {
         let end = min(times.upperBound, times.lowerBound + FlowWatch.retention, now - FlowWatch.reportingDelay)
-        let starts = sequence(first: times.lowerBound) { $0 + QueueFlow.step }.prefix { $0 < end }
-        let steps = starts.map { samples[QueueFlow.index(at: $0)] }
+        let stepCount = Int(((end - times.lowerBound) / QueueFlow.step).rounded(.up).clamped)
+        let steps = (0..<max(0, stepCount)).map { samples[QueueFlow.index(at: times.lowerBound) + $0] }
         let observed = steps.compactMap { $0 }
         let longestGap = steps.split { $0 != nil }.map(\.count).max() ?? 0
         let minSteps = QueueFlow.index(at: DeliveryPause.minLength)
         guard observed.count > minSteps, longestGap < minSteps else { return .unknown }
+        let longestWait = observed.split { $0.isMoving || $0.depth <= 0 }.map(\.count).max() ?? 0
+        if longestWait >= minSteps { return .waiting }
         // The first step began before the failure.
         return observed.dropFirst().contains(where: \.isMoving) ? .moving : .idle
     }

@@ -190,7 +190,10 @@ struct MonitorCore: Sendable {
         let isFirst = scheduler[query].answeredAt == nil
         switch result {
         case .success(let answer):
-            guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
+            // An answer from the metrics has only waited for a scrape, which is made anyway.
+            let isFromMetrics = replyTimes.isEmpty && store.state.overview.value?.statisticsDisabled == true
+            let work = answer.work ?? (isFromMetrics ? .zero : nil)
+            guard let request = scheduler.finish(id, replyTimes: replyTimes, work: work, at: now) else { return }
             receive(answer, to: request, at: now)
             // Most answers about a single client are not urgent, so they are published with the next refresh.
             let canDiagnosisWait = survey?.needsEvaluation == false

@@ -50,6 +50,7 @@ extension FailoverView {
         case .paused(let pause): (FailoverWords.length(of: pause), pause.isOver ? .warning : .critical)
         case _ where queue.wasDown || queue.isInMinority: (queue.leader == nil ? "down" : "was down", .critical)
         case .moving: ("no pause", .good)
+        case .waiting: ("waited", .text)
         case .idle: ("idle", .dim)
         case .unknown, nil: ("unknown", .warning)
         }

@@ -59,7 +59,9 @@ struct Dashboard: Sendable {
     /// cannot jump to another queue just before a key press.
     init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, _ context: QueueContext) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
-        func isListed(_ row: QueueRow) -> Bool { row.isProblem || row.id == selected || !row.isRetryQueue }
+        func isListed(_ row: QueueRow) -> Bool {
+            row.severityWithFamily > .info || row.id == selected || !row.isRetryQueue
+        }
         let foldedRows = QueueFamily.fold(rows, except: selected, context)
         foldedCount = rows.count - foldedRows.count
         addQueues(foldedRows.filter(isListed))
@@ -76,7 +78,9 @@ struct Dashboard: Sendable {
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
             let hasDeadLetters = (row.family?.deadLetters.totalReady ?? 0) > 0
             // A queue that is down has no counts, and may hold any number of messages.
-            let isTroubledAndNotEmpty = row.isProblem && row.queue.messages != 0
+            let isTroubledAndNotEmpty = ([row] + (row.family?.members ?? [])).contains {
+                $0.isProblem && $0.queue.messages != 0
+            }
             let holdsMessages = row.hasBacklog || hasDeadLetters || isTroubledAndNotEmpty
             return [
                 holdsMessages ? 1 : 0, row.urgency, row.hasBacklog ? 1 : 0, Self.magnitude(traffic),

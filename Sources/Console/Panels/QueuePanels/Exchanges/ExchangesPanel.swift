@@ -1,4 +1,4 @@
-package import WarrenConsoleKit
+import WarrenConsoleKit
 import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit

@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
