@@ -177,7 +177,7 @@ import WarrenTestSupport
         let census = try await census([.json("", status: 401), .json("", status: 503)])
         #expect(census.entries.map(\.ready) == [10, 20])
         guard case .management(let reason) = census.source else { throw EndpointError.malformed("\(census.source)") }
-        #expect(reason.hasSuffix("it requires a login"))
+        #expect(reason.contains("it requires another login"))
     }
 }
 

@@ -43,7 +43,7 @@ struct QueueUseTests {
             scene.queue(
                 "later", ["x-message-ttl": 5_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs"])
             scene.queue("jobs_error")
-            scene.exchange("shop")
+            scene.exchange("shop", policy: "else")
             scene.exchange("else", "fanout", to: ["strays"])
             scene.policies = [
                 try PolicyInfo(fields: [

@@ -155,11 +155,12 @@ struct Scene {
 
     /// Adds an exchange that is bound to some queues with the key "key".
     mutating func exchange(
-        _ name: String, _ type: String = "direct", to queues: [String] = [], in: Int = 0, out: Int = 0
+        _ name: String, _ type: String = "direct", to queues: [String] = [], in: Int = 0, out: Int = 0,
+        policy: String? = nil
     ) {
         exchanges.removeAll { $0["name"] == .string(name) }
         exchanges.append([
-            "vhost": "/", "name": .string(name), "type": .string(type),
+            "vhost": "/", "name": .string(name), "type": .string(type), "policy": policy.map(JSONValue.string) ?? .null,
             "message_stats": .object(Fields(counts: ["publish_in": `in`, "publish_out": out])),
         ])
         bindings += queues.map { BindingInfo(vhost: "/", source: name, destination: $0, routingKey: "key") }

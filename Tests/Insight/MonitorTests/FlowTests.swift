@@ -53,12 +53,12 @@ import WarrenReports
         }
     }
 
-    @Test("a standby consumer's wait is explained by the setting, and its queue comes first")
+    @Test("a standby consumer's wait is explained by the setting, and the worst queues come first")
     func standby() throws {
         let log = try log("standby")
         let timeline = FailoverTimeline(log, width: 80)
-        #expect(timeline.queues.prefix(2).map(\.id.name) == ["ledger", "stock"])
-        let timeouts = timeline.queues.prefix(2).map(\.flow?.pause?.cause?.standbyTimeout)
+        #expect(timeline.queues.prefix(3).map(\.id.name) == ["mail", "ledger", "stock"], "mail was down for longer")
+        let timeouts = timeline.queues[1...2].map(\.flow?.pause?.cause?.standbyTimeout)
         #expect(timeouts == [60_000, 30_000])
         #expect(timeline.queues.first { $0.id.name == "payments" }?.flow?.delivery == .moving)
     }

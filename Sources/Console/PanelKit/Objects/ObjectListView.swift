@@ -59,7 +59,7 @@ package enum ObjectListView {
         var parts = listing.arranger.summary(scope, state)
         if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
         if list.foldedCount > 0, let action = listing.unfolding {
-            parts.append(("\(state.keyName(of: action)) shows \(list.foldedCount.grouped) \(action.label)", .dim))
+            parts.append(("\(state.keyName(of: action)) shows the \(action.label)", .dim))
         }
         if list.undecidedCount > 0 { parts.append(("\(list.undecidedCount.grouped) unknown", .warning)) }
         if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }

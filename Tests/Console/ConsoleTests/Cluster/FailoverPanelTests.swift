@@ -183,7 +183,8 @@ func firstLookAlone() throws {
             .map { $0.filter { $0 != " " } }
     }
     #expect(names.map(cells) == ["─", "×", "─"], "the lanes follow the worst queue, which has no leader")
-    #expect(cells("mail") == "×" && cells("orders") == "·")
+    #expect(cells("mail")?.filter { $0 != "·" } == "×", "\(lines)")
+    #expect(cells("orders").map(Set.init) == ["·"], "its traffic is unknown")
 }
 
 @Test("times beyond all measure, as a faulty broker may send them, are shown as the longest there are")

@@ -142,6 +142,10 @@ struct ActionCheck {
         case .addContext:
             _ = press()
             #expect((state.dialog as? Form)?.title == "Add a context")
+        case _ where action.name == "built-ins":
+            #expect(!state.shows("amq.topic"))
+            _ = press()
+            #expect(state.shows("amq.topic"))
         case .redraw: #expect(press() == [.redraw])
         case .suspend: #expect(press() == [.suspend])
         case .quit: #expect(press() == [.quit])
@@ -231,7 +235,7 @@ struct ActionCheck {
         let selecting: [Key] =
             switch action {
             // The first exchange is the default exchange, which cannot be deleted.
-            case .deleteExchange: ["j", "j"]
+            case .deleteExchange: ["j"]
             case .closeConnection: ["j"]
             case .convert: ["g", "j", "j", "j"]
             default: []

@@ -326,7 +326,7 @@ func pastCountsDeletedQueues() throws {
 func reachingBindings() throws {
     let binding = BindingInfo(vhost: "/", source: "orders", destination: "invoices", routingKey: "#")
     for (panel, target, keys) in [
-        (PanelID.exchanges, DetailTarget.exchange(ObjectID(vhost: "/", name: "orders")), ["j", "j", "j", .enter, "j"]),
+        (PanelID.exchanges, DetailTarget.exchange(ObjectID(vhost: "/", name: "orders")), ["j", "j", .enter, "j"]),
         (.queues, .queue(QueueID(vhost: "/", name: "invoices")), [.enter, .tab, "j"]),
     ] as [(PanelID, DetailTarget, [Key])] {
         var detail = Detail(target: target)

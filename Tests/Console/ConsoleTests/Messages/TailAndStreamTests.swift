@@ -18,12 +18,12 @@ struct TailAndStreamTests {
     @Test("the list follows the newest message until the user moves, and G follows again")
     func following() throws {
         var state = try Given.tail(100)
-        #expect(state.shows("following") && state.shows(#"{"id":99,"#))
+        #expect(state.shows("following") && state.shows("order.us  99 "))
         _ = state.press(["k"])
         try state.arrive((100..<200).map { Given.message($0) })
-        #expect(state.feed?.log.selected?.number == 98 && !state.shows(#"{"id":199,"#))
+        #expect(state.feed?.log.selected?.number == 98 && !state.shows("order.us  199 "))
         _ = state.press(["G"])
-        #expect(state.shows(#"{"id":199,"#))
+        #expect(state.shows("order.us  199 "))
     }
 
     @Test("memory is bounded by count and by bytes, and the selected message is never pushed out")

@@ -38,15 +38,15 @@ func panelKeys() throws {
 @Test("exchanges at 80×24")
 func exchangesAt80() throws {
     var state = try open(.exchanges)
-    _ = state.press(["j", "j"])
+    _ = state.press(["j"])
     #expect(
         state.texts[2...7].joined(separator: "\n") == """
-            5 exchanges
-            EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN
-            (default) direct D 240 240 14.4k
-            amq.topic topic D – – –
-            >audit direct D 12 0 720
-            orders topic D AE orders.unroute 820 1640 49.2k
+            4 of 5 exchanges = shows the built-ins
+            EXCHANGE▲ TYPE ALTERNATE IN/s OUT/s IN
+            (default) direct 240 240 14.4k
+            >audit direct 12 0 720
+            orders topic orders.unroute 820 1640 49.2k
+            orders.unroute fanout 0 0 0
             """)
     #expect(state.lines.contains { $0.hasPrefix(" audit: drops 12/s as unroutable: it has no binding") })
 }
@@ -153,7 +153,7 @@ func declareExchange() throws {
 @Test("deleting an exchange says what goes with it, from a fresh reading")
 func deleteExchange() throws {
     var state = try open(.exchanges)
-    _ = state.press(["j", "j", "j"])
+    _ = state.press(["j", "j"])
     let id = ObjectID(vhost: "/", name: "orders")
     guard case .reread(let ticket, .deleteExchange(id))? = state.press([.control("d")]).first else {
         Issue.record("nothing was read again")
@@ -182,7 +182,7 @@ func bindings() throws {
         detail.outgoing = [binding]
         monitor.detail = Sample(value: detail, sampledAt: .seconds(60))
     }
-    let opening = state.press(["j", "j", "j", .enter])
+    let opening = state.press(["j", "j", .enter])
     #expect(opening.contains(.monitor(.open(.exchange(orders)))))
     #expect(state.lines.contains { $0.contains("→ queue orders.eu  key *.eu.#") })
     _ = state.press(["x"])

@@ -312,7 +312,7 @@ struct DashboardTests {
         var rig = try CountingRig { rig in
             rig.queues[3] = Fixture.stalled(ready: 3)
             rig.problems = Fixture.monitor(queues: [rig.queues[3]]).examined.problems
-            rig.queues[5] = Fixture.queue("hot", "classic", ready: 0, unacked: 0, rates: (900, 900, 900), consumers: 1)
+            rig.queues[5] = Fixture.queue("hot", "classic", ready: 20, unacked: 0, rates: (900, 900, 900), consumers: 1)
         }
         rig.type("1")
         let hot = QueueID(vhost: "/", name: "hot")

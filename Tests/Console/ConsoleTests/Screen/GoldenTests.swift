@@ -19,7 +19,7 @@ struct Screens {
         ("overview", .overview, []), ("diagnosis", .diagnosis, []), ("why", .overview, ["j", .enter]),
         ("queues", .queues, ["j", "j", "j"]),
         ("queue", .queues, ["j", "j", "j", .enter]), ("queue bindings", .queues, ["j", "j", "j", .enter, .tab]),
-        ("exchanges", .exchanges, ["j", "j"]), ("exchange", .exchanges, ["j", "j", "j", .enter]),
+        ("exchanges", .exchanges, ["j", "j"]), ("exchange", .exchanges, ["j", "j", .enter]),
         ("connections", .connections, []), ("connection", .connections, ["j", .enter]),
         ("channels", .channels, []), ("channel", .channels, ["j", .enter]), ("nodes", .nodes, []),
         ("shovels", .shovels, ["j"]), ("upgrade", .upgrade, []),

@@ -140,7 +140,8 @@ extension ActionCheck {
         case .groupBy:
             #expect(
                 (state.dialog as? ChoiceMenu)?.choices.map(\.text) == [
-                    "cause", "reason", "origin", "key", "exchange", "error", "x-tenant",
+                    "cause", "reason", "origin", "key", "exchange", "content_type", "body.id", "body.total", "error",
+                    "x-tenant",
                 ])
         case .markMessage, .markMessages: #expect(state.shows(action == .markMessage ? " 1 marked " : " 12 marked "))
         case .moveMessages, .saveMessages: #expect(state.form?.verb == (action == .moveMessages ? "Start" : "Save"))

@@ -61,9 +61,9 @@ import WarrenTerminal
         let wanted: [(PanelID, [String])] = [
             (
                 .queues,
-                ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "OUTLOOK", "CONSUMERS", "quorum", "durable"]
+                ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "OUTLOOK", "CONSUMERS", "quorum"]
             ),
-            (.channels, ["MODE", "PREFETCH", "UNCONFIRMED", "confirms"]), (.exchanges, ["FEATURES", "durable"]),
+            (.channels, ["MODE", "PREFETCH", "UNCONFIRMED", "confirms"]), (.exchanges, ["ALTERNATE", "fanout"]),
             (.nodes, ["MEMORY/LIMIT", "rabbit@mq-3"]),
         ]
         for (panel, words) in wanted {
@@ -82,7 +82,7 @@ import WarrenTerminal
         #expect(
             heads == [
                 "NAME READY▼ AGE OUTLOOK UNACKED IN/s OUT/s CONSUMERS",
-                "EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN",
+                "EXCHANGE▲ TYPE ALTERNATE IN/s OUT/s IN",
             ])
     }
 

@@ -195,7 +195,7 @@ extension FailoverView {
         of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let rates = queue.confirms.map { count in count.map { Double($0) / window.cell.inSeconds } }
+        let rates = queue.confirms.map { count in count.map { Double($0) * 1_000 / window.cell.count } }
         // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
         let top = FilledChart.roundTop(of: rates.map { rate in rate.map { $0 * 1.2 } })
         let chart = FilledChart(rates, state.showsOldFigures ? .stale : .confirm, top: top)

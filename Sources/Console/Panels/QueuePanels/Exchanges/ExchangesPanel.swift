@@ -101,7 +101,7 @@ extension ObjectRef {
 
 extension Action {
     static let unfoldBuiltIns = Action(
-        name: "built-ins", defaultKeys: ["U"], label: "built-ins",
+        name: "built-ins", defaultKeys: ["="], label: "built-ins",
         description: "list the unused built-in exchanges too, or fold them again", group: .list, footerRank: 6,
         run: { _ in [.toggleFoldedRows] })
 }

@@ -44,8 +44,9 @@ struct MessagesBox: BoxView {
         let readyText = isReadyCountCutOff ? "ready " + Figures.count(ready?.value) : nil
         let growthText = isDrawnAsList ? backlogChange : nil
         var notes: [String] = []
-        // There is room for only two of the scope, the ready count and the growth.
-        let hasRoomForGrowth = scope == nil || readyText == nil
+        // The growth gives way to the scope, and to the ready count in a narrow box.
+        let isWide = size.columns >= "ready 46.9k +15.7k in 10m".count + 4
+        let hasRoomForGrowth = readyText == nil || (scope == nil && isWide)
         if let growthText, hasRoomForGrowth {
             notes.append("\(readyText ?? "ready") \(growthText)")
         } else if let readyText {
