@@ -10,6 +10,8 @@ package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
         /// The message's field of this name (``ReadMessage/value(named:)``) has this value, as in `key=order.eu`.
         case field(name: String, value: String)
+        /// The field of this name is a number in this range, as in `body.total>100`.
+        case number(name: String, range: ClosedRange<Double>)
         /// An age in seconds, counted from ``ReadMessage/since``. A message without a time matches neither condition.
         case olderThan(Int), youngerThan(Int)
         /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
@@ -18,7 +20,7 @@ package struct MessageSelection: Hashable, Sendable {
 
         var fieldName: String? {
             switch self {
-            case .field(let name, _): name
+            case .field(let name, _), .number(let name, _): name
             case .not(let condition): condition.fieldName
             case .olderThan, .youngerThan, .text: nil
             }
@@ -45,7 +47,7 @@ package struct MessageSelection: Hashable, Sendable {
     private var words: [String] = []
     private var conditions: [Condition] = []
 
-    /// The names on the left of an equals sign.
+    /// The names of the fields that are compared.
     var fieldNames: [String] { conditions.compactMap(\.fieldName) }
 
     /// The ``text`` with another name in place of one of the ``fieldNames``.
@@ -76,8 +78,8 @@ package struct MessageSelection: Hashable, Sendable {
         for word in self.words { conditions.append(try Self.condition(word[...])) }
     }
 
-    /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME=VALUE`, or else text to search for. A word that
-    /// begins with a double quote is always text, even if it contains `=`.
+    /// Parses one condition: `!CONDITION`, `age>2h`, `age<2h`, `NAME>NUMBER`, `NAME=VALUE`, or else text to search for.
+    /// A word that begins with a double quote is always text, even if it contains `=`.
     private static func condition(_ word: Substring) throws(Problem) -> Condition {
         func unquoted(_ text: Substring) -> String {
             let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
@@ -89,6 +91,7 @@ package struct MessageSelection: Hashable, Sendable {
         if isNegated { return .not(try condition(word.dropFirst())) }
         if word.hasPrefix("age>") { return .olderThan(try parseAge(word.dropFirst(agePrefixLength))) }
         if word.hasPrefix("age<") { return .youngerThan(try parseAge(word.dropFirst(agePrefixLength))) }
+        if let comparison = numericComparison(word) { return comparison }
         guard word.first != "\"", let equalsSign = word.firstIndex(of: "=") else {
             return .text(unquoted(word).utf8.map(lowercased))
         }
@@ -99,6 +102,22 @@ package struct MessageSelection: Hashable, Sendable {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
         }
         return .field(name: name, value: value)
+    }
+
+    /// Parses a name, one of `<`, `<=`, `>` and `>=`, and a number. Nil for any other word, such as an XML tag.
+    private static func numericComparison(_ word: Substring) -> Condition? {
+        let name = String(word.prefix { !"<>=\"".contains($0) })
+        let sign = word.dropFirst(name.count).prefix { "<>=".contains($0) }
+        guard !name.isEmpty, let limit = Double(word.dropFirst(name.count + sign.count)), limit.isFinite else {
+            return nil
+        }
+        return switch sign {
+        case "<": .number(name: name, range: -Double.infinity...limit.nextDown)
+        case "<=": .number(name: name, range: -Double.infinity...limit)
+        case ">": .number(name: name, range: limit.nextUp...Double.infinity)
+        case ">=": .number(name: name, range: limit...Double.infinity)
+        default: nil
+        }
     }
 
     /// Converts an age such as "90s" or "2h" to seconds.
@@ -118,6 +137,8 @@ package struct MessageSelection: Hashable, Sendable {
         switch condition {
         case .not(let condition): return !holds(condition, message)
         case .field(let name, let value): return message.value(named: name) == value
+        case .number(let name, let range):
+            return message.value(named: name).flatMap { Double($0) }.map(range.contains) ?? false
         case .olderThan(let seconds):
             guard let age else { return false }
             return age > seconds

@@ -22,7 +22,7 @@ struct FailoverPanelTests {
         try terminal.press("Enter")
         try await terminal.wait(forText: "on rabbit1@localhost  members 3/3")
         try terminal.press("7")
-        try await terminal.wait(forText: "P starts a probe")
+        try await terminal.wait(forText: "P probes confirms")
         try await terminal.wait(for: "rabbit1 leads") {
             FailoverScreen.lane("rabbit1@localhost", on: $0)?.last == "LEADER"
         }
@@ -48,7 +48,7 @@ struct FailoverPanelTests {
 
         try await cluster.killNode(3)
         try await terminal.wait(for: "a queue in a minority, without a leader") { screen in
-            screen.contains { $0.contains("orders quorum") && $0.hasSuffix("minority │") }
+            screen.contains { $0.contains(" quorum ") && $0.contains(" out ") && $0.contains("minority") }
                 && FailoverScreen.lane("rabbit2@localhost", on: screen)?.last != "LEADER"
         }
     }

@@ -58,7 +58,7 @@ struct MainUsesTests {
                 "== Restart the node (key r)", "✓ warren2@localhost is back, and every queue has all its members",
                 "Messages: N confirmed, 0 lost, 0 duplicated",
             ], "\(story)")
-        #expect(story.contains("Needs attention") && story.contains(/Queues ([0-9] of )?9 ─/), "\(story)")
+        #expect(story.contains("Needs attention") && story.contains(/Queues ([0-9] of )?8 ─/), "\(story)")
         #expect(story.contains("7[Failover]") && story.contains(/warren2\S* crashed/), "\(story)")
         #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path) == [])
         withExtendedLifetime((state, temporary)) {}

@@ -28,7 +28,7 @@ struct TerminalTests {
         let (terminal, _) = try await console(term: term)
         try await terminal.wait(forText: " live")
         try terminal.press("3")
-        try await terminal.wait(forText: "amq.topic")
+        try await terminal.wait(forText: "(default)")
         try terminal.press("j", "j")
         try await terminal.wait(for: "the third exchange selected") { screen in
             screen.contains { $0.dropFirst().hasPrefix(">amq.fanout") }
@@ -72,7 +72,7 @@ struct TerminalTests {
         try await terminal.wait(forText: "Paste ignored")
         try await terminal.wait(for: "kept", ready: 10, unacked: 0)
         try terminal.press("3")
-        try await terminal.wait(forText: "amq.topic")
+        try await terminal.wait(forText: "(default)")
     }
 
     @Test("whatever ends it, the terminal is given back", arguments: [("TERM", 143), ("HUP", 129)])

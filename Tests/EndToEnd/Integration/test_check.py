@@ -43,7 +43,8 @@ def test_the_exit_code_tells_health_from_problems_and_from_a_broker_that_was_not
 def test_a_vhost_that_the_user_may_not_see_is_not_called_healthy(check, rabbitmq, request):
     rabbitmq.api("PUT", "users/check-only", {"password": "secret", "tags": "monitoring"})
     request.addfinalizer(lambda: rabbitmq.api("DELETE", "users/check-only"))
-    closed = check(rabbitmq.url(), "--vhost", "/", user="check-only", password="secret")
+    # Other tests share the broker, and a problem that they cause on its node must not decide the exit code.
+    closed = check(rabbitmq.url(), "--vhost", "/", "--fail-on", "never", user="check-only", password="secret")
     assert closed.returncode == 77 and "not checked: vhost /" in closed.stdout, closed
 
 

@@ -18,7 +18,7 @@ package enum FilterKind: Hashable, Sendable {
         case .number: "a number such as 1000, 10k or 2M"
         case .bytes: "a size such as 4096, 64k or 2G"
         case .age: "a time such as 90s, 5m or 2h"
-        case .flag: "yes or no"
+        case .flag: "true or false"
         }
     }
 }

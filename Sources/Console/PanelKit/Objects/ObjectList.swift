@@ -69,7 +69,7 @@ package struct ObjectList: Sendable {
     package var undecidedNote: String? {
         undecidedCount == 0
             ? nil
-            : "the filter cannot judge \(undecidedCount.counting(panel.noun ?? "row")), for which the broker reports no such figure"
+            : "the filter cannot judge \(undecidedCount.counting(panel.noun ?? "row")), for which that figure is not known"
     }
 
     package var listing: Listing? { type?.listing }

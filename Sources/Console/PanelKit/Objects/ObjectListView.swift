@@ -153,6 +153,10 @@ package enum ObjectListView {
             return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
         if let note = state.list.undecidedNote { return note.capitalizedFirst + "." }
+        let filter = state.typedFilter?.text ?? state.list.filter
+        if listing.columns.contains(where: { $0.kind == .flag && $0.field?.name == filter }) {
+            return "Nothing is called '\(filter)'. To filter by the field of that name, type \(filter)=true."
+        }
         let hasAppliedFilter = !state.list.filter.isEmpty || state.list.problemsOnly
         if hasAppliedFilter {
             return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."

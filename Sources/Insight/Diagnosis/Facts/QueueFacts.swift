@@ -176,8 +176,9 @@ final class QueueFacts {
         // routing cannot be read, that is listed as not checked, and the queue gets the benefit of the doubt.
         let isRoutingHidden = [.exchanges, .bindings].contains { facts.observed.failures[$0] != nil }
         guard !wasConsumed else { return .work }
-        // So does a queue on a broker that reports no consumers.
-        return isRoutingHidden || record.consumerCount == nil || hasConsumedSibling ? .buffer : .work
+        // So does a queue whose consumers the first metrics have yet to show.
+        let awaitsConsumers = record.consumerCount == nil && facts.now - record.firstSeen < facts.lag
+        return isRoutingHidden || awaitsConsumers || hasConsumedSibling ? .buffer : .work
     }()
 
     /// The queues that send their failed messages here.

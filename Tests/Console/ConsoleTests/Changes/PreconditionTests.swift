@@ -105,7 +105,7 @@ private let impossible = [
     Impossible("spread leaders of LavinMQ", .rebalance, "no quorum queues", after: ["6"], broker(.lavinMQ, "2.9.1")),
     Impossible("hurt a RabbitMQ", .faultMenu, "only Warren's own cluster", after: ["6"], broker(.rabbitMQ, "4.3.6")),
     Impossible("delete the default exchange", .deleteExchange, "built-in exchanges", after: ["3"]),
-    Impossible("delete amq.topic", .deleteExchange, "built-in exchanges", after: ["3", "=", "j"]),
+    Impossible("delete amq.topic", .deleteExchange, "built-in exchanges", after: ["3", "=", "G"]),
     Impossible("bind from the default exchange", .bind, "cannot be bound", after: ["3"]),
     Impossible("publish to an internal exchange", .publish, "only other exchanges publish", after: ["3", "j"]) {
         $0.exchanges.value?.items[2].internal = true

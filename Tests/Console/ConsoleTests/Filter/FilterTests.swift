@@ -77,7 +77,7 @@ func quotes() throws {
         ("ready>99999999999999999999", 7, "is invalid", "a number"), ("ready==5", 7, "'=5' is invalid", "a number"),
         ("memory<1Q", 8, "'1Q' is invalid", "a size such as"),
         ("state>running", 6, "'state' is not a number", "= or !="),
-        ("durable=perhaps", 9, "'perhaps' is invalid", "yes or no"), ("type=\"\"", 6, "no value", "text"),
+        ("durable=perhaps", 9, "'perhaps' is invalid", "true or false"), ("type=\"\"", 6, "no value", "text"),
         ("~", 2, "nothing to search for", "a regular expression"),
         ("a ~(b", 6, "missing closing parenthesis", "a regular expression"),
         ("~é[漢", 5, "missing terminating ]", "a regular expression"),

@@ -54,6 +54,17 @@ struct BodyFieldTests {
         #expect(TailFixture.message(0, body: body).bodyFields().map(\.name) == ["body.last"])
     }
 
+    @Test(
+        "numbers can be compared, and other words with these signs are text",
+        arguments: [
+            ("body.total>9", true), ("body.total>10", false), ("body.total>=10", true), ("body.total<10", false),
+            ("!body.total<=10", false), ("body.note>1", false), ("<b>1", true), ("b>1a", true),
+        ])
+    func numbers(filter: String, matches: Bool) throws {
+        let message = TailFixture.message(0, body: #"{"total": 10, "note": "<b>1a"}"#)
+        #expect(try MessageSelection(parsing: filter).matches(message) == matches)
+    }
+
     @Test("the list says once what all messages share, and has columns for what differs")
     func columns() throws {
         let state = try orders()

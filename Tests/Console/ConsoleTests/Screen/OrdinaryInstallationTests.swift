@@ -128,6 +128,13 @@ struct OrdinaryInstallationTests {
         #expect(state.shows("This applies only to billing.invoice-generation, not to the 4 queues folded into its row"))
     }
 
+    @Test("the bare name of a flag is not taken for the answer that there are none")
+    func bareFlag() throws {
+        var state = try Company.console(usual, .queues)
+        _ = state.enter(text: "/unused") + state.press([.enter])
+        #expect(state.shows("type unused=true"))
+    }
+
     @Test("unused=true asks the monitor for the unused queues, lists them, and says for how long they were watched")
     func unused() throws {
         var state = try Company.console(usual, .queues)

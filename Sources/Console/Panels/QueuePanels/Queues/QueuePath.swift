@@ -43,7 +43,9 @@ struct QueuePath: Sendable {
         if lines.isEmpty { lines = [.row("← only the default exchange, by the queue's name", .dim, nil)] }
         if !sources.isEmpty, publishers.values.allSatisfy(\.isEmpty) {
             lines.append(
-                .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
+                .row(
+                    "  RabbitMQ names publishers only with rates_mode = detailed. The messages' app_id may.", .dim, nil)
+            )
         }
         addClients("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
         addForwarders(consuming: name)
