@@ -98,7 +98,11 @@ struct Survey: Sendable {
             // keeps the normal pace, so that the list does not become overdue sooner.
             let requestedPace =
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
-            needs.append(Need(query: query, priority: source == .alarms ? .nodes : .background, pace: requestedPace))
+            // A check waits for the lists in doubt. The budget would only spread the same readings over more time.
+            let isAwaited = options.isHurried && listsInDoubt.contains(source)
+            let priority: Need.Priority =
+                if source == .alarms { .nodes } else if isAwaited { .screen } else { .background }
+            needs.append(Need(query: query, priority: priority, pace: requestedPace))
         }
         return needs
     }
