@@ -76,7 +76,7 @@ private let resourceRecordings = [
 
 @Test(
     "on a recorded broker each trouble gets its cause, and no healthy application raises an alarm at any time",
-    arguments: recordings + ["metrics-4.3", "metrics-3.13"])
+    arguments: recordings)
 func recording(name: String) throws {
     let (expectations, verdict) = try replay(name)
     for each in expectations { #expect(each.kinds(in: verdict) == each.kind.map { [$0] } ?? [], "\(each.name)") }

@@ -154,9 +154,9 @@ package enum ObjectListView {
         }
         if let note = state.list.undecidedNote { return note.capitalizedFirst + "." }
         let filter = state.typedFilter?.text ?? state.list.filter
-        if listing.columns.contains(where: { $0.kind == .flag && $0.field?.name == filter }) {
-            return "Nothing is called '\(filter)'. To filter by the field of that name, type \(filter)=true."
-        }
+        func takes(_ value: String) -> Bool { listing.passing([], "\(filter)=\(value)").error == nil }
+        let namesFlag = takes("true") && !takes("text")
+        if namesFlag { return "Nothing has '\(filter)' in its name. For the field, type \(filter)=true." }
         let hasAppliedFilter = !state.list.filter.isEmpty || state.list.problemsOnly
         if hasAppliedFilter {
             return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."

@@ -157,10 +157,10 @@ struct OrdinaryInstallationTests {
         let binding = BindingInfo(vhost: "/", source: "amq.topic", destination: "sensors", routingKey: "room.*")
         monitor.wiring = Sample(value: Wiring(bindings: [binding], consumers: []), sampledAt: monitor.time)
         _ = state.update(.monitor(monitor), at: state.now)
-        #expect(state.list.rows.map(\.ref.id.name) == ["amq.topic", "shop"] && state.shows("U shows 2 built-ins"))
+        #expect(state.list.rows.map(\.ref.id.name) == ["amq.topic", "shop"] && state.shows("= shows the built-ins"))
         #expect(state.shows("→ queue sensors  key room.*"))
         var filtered = state
-        _ = filtered.enter(text: "/amq") + state.press(["U"])
+        _ = filtered.enter(text: "/amq") + state.press(["="])
         #expect(filtered.list.rows.count == 2 && state.list.rows.count == 4)
     }
 
