@@ -25,7 +25,10 @@ struct ReliabilityCommandTests {
         #expect(status == 0 && reports.map(\.verdict) == [.failsAsDocumented, .holds, .skipped], "\(reports)")
 
         let audit = [Repository.warren, "audit", "--connect", url]
-        #expect(try Command.run(audit).status == 0)
+        // The broker's statistics may still list the drills' clients, which are unsafe on purpose.
+        try await eventually("an audit without findings", every: .seconds(1)) {
+            try Command.run(audit).status == 0 ? true : nil
+        }
         let body = #"{"durable": true, "arguments": {"x-queue-type": "quorum"}}"#
         _ = try Command.output(["curl", "-fsu", "guest:guest", "-X", "PUT", "-d", body, url + "/api/queues/%2F/q"])
         let found = try Command.run(audit)
