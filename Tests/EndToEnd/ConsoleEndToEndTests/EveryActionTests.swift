@@ -106,6 +106,8 @@ struct EveryActionTests {
     private func unbind(_ terminal: TmuxSession, _ uri: String) async throws {
         try await filter(terminal, "3", "desk")
         try terminal.press("Enter")
+        // The preview lists the binding too, but only the page has this heading.
+        try await terminal.wait(forText: "OUTGOING BINDINGS 1")
         try await terminal.wait(forText: "→ queue inbox  key a.#")
         try terminal.press("G")
         try await terminal.wait(for: "the binding selected") { screen in
