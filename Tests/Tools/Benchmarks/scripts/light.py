@@ -96,7 +96,7 @@ def probe(stack, options):
     cluster = stack.enter_context(RabbitMQ("4.3", "--nodes", "3")).start()
     places = [word for node, port in enumerate(cluster.ports["amqp"])
               for word in ("--connect", cluster.url(node), "--amqp", f"amqp://127.0.0.1:{port}")]
-    steps = (b"live", b"7"), (b"probe", b"p"), (b"Cancel", b"\t\r"), (b"accepted", b"")
+    steps = (b"live", b"7"), (b"probe", b"P"), (b"Cancel", b"\t\r"), (b"accepted", b"")
     terminals = [open_terminal(stack, [warren, *places], *steps) for warren in options.builds]
     costs("Failover with the probe, three nodes", *watch(terminals, options.seconds))
 
