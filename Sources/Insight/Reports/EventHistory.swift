@@ -102,7 +102,7 @@ package struct EventHistory: Sendable {
         var newEvents = listed.map { change in
             LoggedEvent(
                 time: monitor.wallClock + change.seenAt, kind: .change, level: change.isRemoval ? .warning : .plain,
-                subject: change.name, text: change.text + (change.vhost == "/" ? "" : " (vhost \(change.vhost))"))
+                subject: change.name, text: change.text + (change.vhostToName.map { " (vhost \($0))" } ?? ""))
         }
         let unlistedCount = changeNumber - previousNumber - listed.count
         if unlistedCount > 0, let time = newEvents.last?.time {

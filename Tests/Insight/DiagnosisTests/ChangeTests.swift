@@ -60,6 +60,17 @@ struct ChangeTests {
         #expect(watch.changes.isEmpty)
     }
 
+    @Test("a deleted vhost is one change, without those of its queues")
+    func deletedVhost() throws {
+        let watch = try Watch(minutes: 2) {
+            let isBefore = $0.time < 60
+            let shop = try VhostInfo(fields: ["name": "shop", "messages": 40])
+            $0.readings = [.vhosts(isBefore ? [VhostInfo(name: "/"), shop] : [VhostInfo(name: "/")])]
+            if isBefore { $0.queue("orders", ready: 40, more: ["vhost": "shop"]) }
+        }
+        #expect(watch.changes == ["shop: vhost deleted with about 40 messages"])
+    }
+
     @Test("a loss cites the deletion of the dead-letter queue, and is not dated before it")
     func citation() throws {
         let watch = try Watch(minutes: 12) {

@@ -2,7 +2,7 @@ import WarrenManagementModel
 
 /// A difference between two complete readings of a broker, such as a deleted queue. The broker does not say who made it.
 package struct BrokerChange: Hashable, Sendable, Codable {
-    enum Kind: String, Sendable, Codable { case queue, exchange, binding, policy, consumers, backlog }
+    enum Kind: String, Sendable, Codable { case vhost, queue, exchange, binding, policy, consumers, backlog }
 
     /// Counts the changes of one diagnosis, from 1.
     package internal(set) var number = 0
@@ -20,6 +20,9 @@ package struct BrokerChange: Hashable, Sendable, Codable {
     let notBefore: Seconds
     /// The objects that it may affect. Files do not have them.
     var objects: Set<BrokerObject> = []
+
+    /// The vhost that a line about this change must name; nil for the default vhost, and for a change of a vhost itself.
+    package var vhostToName: String? { kind == .vhost || vhost == "/" ? nil : vhost }
 
     private enum CodingKeys: CodingKey { case number, kind, name, vhost, text, isRemoval, seenAt, notBefore }
 }
@@ -53,7 +56,7 @@ extension BrokerChange {
         switch kind {
         case .policy: true
         case .queue, .exchange, .binding: isRemoval
-        case .consumers, .backlog: false
+        case .vhost, .consumers, .backlog: false
         }
     }
 }

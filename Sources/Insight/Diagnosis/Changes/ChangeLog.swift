@@ -32,6 +32,8 @@ struct ChangeLog: Sendable {
     /// The newest changes, in the order of their numbers.
     private(set) var confirmed: [BrokerChange] = []
     private var candidates: [Candidate] = []
+    /// The number of messages in each vhost.
+    private var vhosts = Inventory<ExactName, Int>()
     private var queues = Inventory<QueueID, Settings>()
     private var exchanges = Inventory<ObjectID, Settings>()
     private var bindings = Inventory<BindingInfo, Bool>()
@@ -44,6 +46,7 @@ struct ChangeLog: Sendable {
 
     mutating func update(_ facts: Facts) {
         noteVisibleVhosts(facts)
+        compareVhosts(facts)
         // Queues and exchanges come first, because their changes quote the earlier bindings and levels.
         compareQueues(facts)
         compareExchanges(facts)
@@ -93,11 +96,29 @@ struct ChangeLog: Sendable {
         // The bindings, consumers and messages of a node's queues leave the lists with that node.
         let dependsOnNodes = [.binding, .consumers, .backlog].contains(change.kind)
         if dependsOnNodes, facts.stableFor < facts.now - change.notBefore { return false }
-        guard let since = visibleSince[change.vhost.exact] else { return observed.seesAllClients }
+        // Without the monitoring tag, a vhost also comes and goes with the user's permission.
+        if change.kind == .vhost { return observed.seesAllClients }
+        // An object that goes with its vhost is no change of its own.
+        guard let since = visibleSince[change.vhost.exact] else {
+            return observed.seesAllClients && !facts.has(.vhosts)
+        }
         return since < change.notBefore
     }
 
     // MARK: Declarations
+
+    private mutating func compareVhosts(_ facts: Facts) {
+        let differences = vhosts.update(readAt: facts.observed.readAt[.vhosts]) {
+            facts.observed.vhosts.map { ($0.key, $0.value.info.messages ?? 0) }
+        }
+        for difference in differences where difference.old == nil || difference.new == nil {
+            let name = difference.key.wrappedValue
+            let count = difference.old ?? 0
+            let deletion = count > 0 ? "deleted with about \(count.counting("message"))" : "deleted"
+            let text = "vhost " + (difference.new == nil ? deletion : "declared")
+            add(.vhost, ObjectID(vhost: name, name: name), text, difference, affecting: [])
+        }
+    }
 
     private mutating func compareQueues(_ facts: Facts) {
         let table = facts.observed.queues
