@@ -1,7 +1,7 @@
 /// A time or a duration in the timeline of a cluster. It is a plain number in JSON.
 ///
 /// Times count from a fixed moment on a monotonic clock. Unlike a `Duration`, the value may be infinite, and no
-/// calculation traps, whichever numbers an endpoint or a recording supplies.
+/// calculation traps on any number that an endpoint or a recording supplies.
 package struct Milliseconds: Hashable, Comparable, Sendable {
     package static let infinity = Milliseconds(Double.infinity)
     private static let perSecond = 1_000.0

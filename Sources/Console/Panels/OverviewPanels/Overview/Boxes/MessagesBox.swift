@@ -46,7 +46,8 @@ struct MessagesBox: BoxView {
         var notes: [String] = []
         // The growth gives way to the scope, and to the ready count in a narrow box.
         let isWide = size.columns >= "ready 46.9k +15.7k in 10m".count + 4
-        let hasRoomForGrowth = readyText == nil || (scope == nil && isWide)
+        let hasRoomForBoth = scope == nil && isWide
+        let hasRoomForGrowth = readyText == nil || hasRoomForBoth
         if let growthText, hasRoomForGrowth {
             notes.append("\(readyText ?? "ready") \(growthText)")
         } else if let readyText {
