@@ -15,7 +15,7 @@ extension MonitorState {
     }
 
     /// Whether there is nothing left to wait for: each of `resources`, and of those that every panel needs, has an
-    /// answer or an error, or is not supported by the broker.
+    /// answer or an error, or is not requested from this broker.
     package func isComplete(for resources: Set<Resource>) -> Bool {
         resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
             // A broker that records no timeline gets one that is built from the polled leaders, so wait for those
@@ -24,8 +24,8 @@ extension MonitorState {
             // The leaders are awaited only as part of the timeline.
             if resource == .leadership { return true }
             let sample = self[outlineOf: resource]
-            let isUnsupported = if let capabilities { !resource.isSupported(by: capabilities) } else { false }
-            return isUnsupported || sample.value != nil || sample.error != nil
+            let isRequested = capabilities.map { resource.isRequested(from: $0, isSmall: isSmallBroker) } ?? true
+            return !isRequested || sample.value != nil || sample.error != nil
         }
     }
 }

@@ -29,6 +29,8 @@ package struct MonitorState: Sendable {
     /// Whether the broker has so many queues that the monitor builds the page from their counts (see
     /// ``CountedQueues``), provided that the sort order and the filter allow it.
     package var hasManyQueues = false
+    /// Whether the broker is known to have so few objects that reading all of them costs it little.
+    var isSmallBroker = false
     /// The request that ``queues`` answers, which differs from ``wantedQueues`` until the answer to a new request
     /// arrives.
     package var listedQueues: QueuePageRequest

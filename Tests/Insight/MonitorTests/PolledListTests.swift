@@ -1,4 +1,5 @@
 import Testing
+import WarrenDiagnosis
 import WarrenManagementModel
 
 @testable import WarrenMonitor
@@ -42,6 +43,18 @@ func costlyList() async throws {
     rig.run(until: 61)
     rig.send(.refresh)
     #expect(rig.times(of: .declared(costly.key, vhost: nil)) == [0, 60, 61])
+}
+
+@Test("a list that needs a small broker is neither requested nor awaited on a large one", arguments: [10, 30_000])
+func smallBrokerOnly(bindingCount: Int) {
+    let audit = PolledList<Int>("audit", needsSmallBroker: true, fetch: { _, _ in 1 })
+    let binding = BindingInfo(vhost: "/", source: "", destination: "jobs")
+    let bindings = Answer.readings([.bindings(Array(repeating: binding, count: bindingCount))])
+    var rig = MonitorRig(.rabbit, visible: [.list(audit)], diagnosis: DiagnosisOptions())
+    rig.script = { query, _ in query == .survey(.bindings) ? .success(bindings) : nil }
+    rig.run(until: 10)
+    #expect(rig.times(of: .declared(audit.key, vhost: nil)).isEmpty == (bindingCount == 30_000))
+    #expect(rig.state.isComplete(for: [.list(audit)]))
 }
 
 @Test("a list that the endpoint does not have is never requested")

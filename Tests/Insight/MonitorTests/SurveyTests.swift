@@ -30,6 +30,23 @@ import WarrenManagementModel
         #expect(rig.sent.filter { if case .queues = $0.query { true } else { false } }.map(\.at) == [0, 5, 10])
     }
 
+    @Test("a panel takes its page of a long list from the diagnosis, because RabbitMQ builds the whole list for a page")
+    mutating func sharedLongList() {
+        let channels = (0..<600).map { ChannelInfo(name: "c\($0)") }
+        rig.script = { query, _ in
+            switch query {
+            case .channels: .success(.channels(ListRequest().page(of: channels, name: \.name, vhost: \.vhost)))
+            case .survey(.channels): .success(.readings([.channels(channels)]))
+            default: nil
+            }
+        }
+        rig.run(until: 1)
+        let asked = rig.send(.show([.channels])) + rig.run(until: 30)
+        #expect(asked.contains(.survey(.channels)) && !asked.contains(.channels(vhost: nil)))
+        let page = rig.state.channels.value
+        #expect(page?.items.count == 500 && page?.filteredCount == 600)
+    }
+
     @Test("a vhost that is not listed is asked for by its name, so that the broker says what is wrong")
     mutating func unknownVhost() {
         rig.run(until: 1)

@@ -73,7 +73,7 @@ struct Demand: Equatable, Sendable {
         let listKeys = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }
         let declaredLists = listKeys.sorted { $0.name < $1.name }.map(Resource.declared)
         let resources = (Self.order + declaredLists).filter {
-            isPolled($0) && $0.isSupported(by: broker.capabilities)
+            isPolled($0) && $0.isRequested(from: broker.capabilities, isSmall: broker.isSmall)
         }
         return resources.compactMap { resource -> Need? in
             guard let resourceQuery = query(for: resource, broker) else { return nil }
@@ -127,6 +127,7 @@ struct Demand: Equatable, Sendable {
     private func query(for resource: Resource, _ broker: Circumstances) -> Query? {
         let isShared = broker.shared.contains(resource)
         let vhost = isShared ? nil : page.vhost
+        let isReadWhole = isShared && broker.longLists.contains(resource)
         switch resource {
         case .overview: return .overview
         case .nodes: return .nodes
@@ -136,9 +137,9 @@ struct Demand: Equatable, Sendable {
         case .queues: return broker.counting == .off ? .queues(page) : .counts(vhost: vhost)
         case .queue: return selected.map(Query.queue)
         case .detail: return opened.map(Query.detail)
-        case .exchanges: return .exchanges(vhost: vhost)
-        case .connections: return .connections(vhost: vhost)
-        case .channels: return .channels(vhost: vhost)
+        case .exchanges: return isReadWhole ? .survey(.exchanges) : .exchanges(vhost: vhost)
+        case .connections: return isReadWhole ? .survey(.connections) : .connections(vhost: vhost)
+        case .channels: return isReadWhole ? .survey(.channels) : .channels(vhost: vhost)
         case .wiring: return isShared ? .survey(.bindings) : .wiring(vhost: vhost)
         case .declared(let key): return .declared(key, vhost: vhost)
         case .timeline:
@@ -247,6 +248,8 @@ struct Circumstances: Equatable, Sendable {
     var counting: Counting
     var watched: [QueueID]
     var precautions: Precautions
+    /// See ``MonitorState/isSmallBroker``.
+    var isSmall = false
     /// Whether the broker reports how many messages go into and out of its queues.
     var countsMessages = false
     /// Whether a cluster is monitored for long, so that its traffic must be known before a node takes its counts with it.

@@ -296,7 +296,7 @@ struct MonitorCore: Sendable {
             capabilities: capabilities, longLists: store.longLists,
             shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
             counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions,
-            countsMessages: store.state.overview.value?.countsMessages == true,
+            isSmall: store.isSmallBroker, countsMessages: store.state.overview.value?.countsMessages == true,
             awaitsFailover: survey?.isEarly(at: now) == false && store.state.cluster.nodes.count > 1)
         let newBasis = Basis(
             demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
@@ -339,6 +339,7 @@ struct MonitorCore: Sendable {
         store.state.wantedQueues = demand.page
         store.state.selected = demand.selected
         store.state.hasManyQueues = store.hasManyQueues
+        store.state.isSmallBroker = store.isSmallBroker
         store.state.markRepeatedLists()
         survey?.evaluate(&store.state, scheduler, demand.focus, at: now)
     }

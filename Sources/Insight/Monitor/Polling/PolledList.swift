@@ -18,13 +18,16 @@ package struct PolledList<Value: Sendable>: Sendable {
     ///   - name: Lists that are due together are requested in the order of their names.
     ///   - isSupported: Whether an endpoint has this list. Otherwise the list is never requested.
     ///   - minInterval: For a list that is expensive for the broker and rarely changes. A manual refresh does not wait.
+    ///   - needsSmallBroker: For a list that reads the whole broker although the user has not asked for it. It is
+    ///     requested only once the broker is known to be small.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
     ///   - receive: Changes each answer before it is stored, such as by comparing it with the previous one, or adds to
     ///     the history.
     package init(
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
-        minInterval: Duration = .zero, rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
+        minInterval: Duration = .zero, needsSmallBroker: Bool = false,
+        rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
         fetch: @escaping @Sendable (any Inspecting, _ vhost: String?) async throws(EndpointError) -> Value,
         receive: @escaping @Sendable (inout Value, _ previous: Value?, inout History, _ now: Duration) -> Void = {
             _, _, _, _ in
@@ -32,7 +35,9 @@ package struct PolledList<Value: Sendable>: Sendable {
     ) {
         // The key hides the type of the answer from the monitor. So a fetch does not return the answer itself, but a
         // closure that stores it in the state.
-        key = ListKey(name: name, isSupported: isSupported, minInterval: minInterval) {
+        key = ListKey(
+            name: name, isSupported: isSupported, minInterval: minInterval, needsSmallBroker: needsSmallBroker
+        ) {
             key, endpoint, vhost throws(EndpointError) in
             let answer = try await fetch(endpoint, vhost)
             return { state, now in
@@ -56,15 +61,17 @@ package final class ListKey: Hashable, Sendable {
     let name: String
     let isSupported: @Sendable (EndpointCapabilities) -> Bool
     let minInterval: Duration
+    let needsSmallBroker: Bool
     let fetch: Fetch
 
     fileprivate init(
         name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool, minInterval: Duration,
-        fetch: @escaping Fetch
+        needsSmallBroker: Bool, fetch: @escaping Fetch
     ) {
         self.name = name
         self.isSupported = isSupported
         self.minInterval = minInterval
+        self.needsSmallBroker = needsSmallBroker
         self.fetch = fetch
     }
 

@@ -33,13 +33,16 @@ package enum Resource: Hashable, Sendable {
     }
 
     /// Whether the monitor should request this resource from the broker.
-    func isSupported(by broker: EndpointCapabilities) -> Bool {
+    ///
+    /// - Parameter isSmall: See ``MonitorState/isSmallBroker``.
+    func isRequested(from broker: EndpointCapabilities, isSmall: Bool) -> Bool {
         switch self {
         case .faults: broker.injectsFaults
         case .timeline: broker.recordsTimeline
         // A broker's own timeline already names the leaders, so ask such a broker only if it also reports the status of
         // a queue's members, which `BrokerTrait.memberChanges` implies.
         case .leadership: broker.has(.memberChanges) || !broker.recordsTimeline
+        case .declared(let key) where key.needsSmallBroker && !isSmall: false
         case .declared(let key): key.isSupported(broker)
         default: true
         }

@@ -1,4 +1,4 @@
-/// Limits the share of the broker's time that all background queries take together, whatever the shape of the broker.
+/// Limits the share of the broker's time that all background queries take together, on a broker of any shape.
 ///
 /// If they want more, the budget is shared fairly: the cheap queries keep their pace, and the others get equal shares
 /// of the rest. A first answer is never held back.

@@ -15,6 +15,9 @@ struct Store: Sendable {
     }
 
     private static let pagedLists: [Resource] = [.queues, .exchanges, .connections, .channels]
+    /// The most queues, exchanges, bindings and channels together that a small broker has. RabbitMQ lists that many in
+    /// about half a second.
+    private static let maxSmallBrokerObjects = 3_000
 
     var state: MonitorState
     /// The query that each sample comes from.
@@ -25,6 +28,8 @@ struct Store: Sendable {
     var queueList = QueueList()
     /// The number of items in each list across all vhosts, according to the last answer for that list.
     private var lengths: [Resource: Int] = [:]
+    /// The overview has no total of the bindings, so this is nil until they have been listed.
+    private var bindingCount: Int?
 
     init(_ state: MonitorState) { self.state = state }
 
@@ -50,18 +55,28 @@ struct Store: Sendable {
     /// The lists that have too many items to fit on one page.
     var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
 
-    /// The lists that the panels can share with the diagnosis: those that fit on one page, and the wiring if there are
-    /// few queues and consumers. If the chosen vhost is missing or closed to the user, none are shared, so that the
-    /// panels' own requests get the broker's error.
+    /// See ``MonitorState/isSmallBroker``.
+    var isSmallBroker: Bool {
+        guard let bindingCount else { return false }
+        let otherCounts = [Resource.queues, .exchanges, .channels].map(length)
+        return otherCounts.reduce(bindingCount, +) <= Self.maxSmallBrokerObjects
+    }
+
+    /// The lists that the panels can share with the diagnosis: those that fit on one page, those of which a page costs
+    /// the broker as much as the whole, and the wiring if there are few queues and consumers. If the chosen vhost is
+    /// missing or closed to the user, none are shared, so that the panels' own requests get the broker's error.
     func shareableLists(in vhost: String?) -> Set<Resource> {
         if let vhost {
             let isOpen = state.vhosts.value?.contains { $0.name.exact == vhost.exact && !$0.isClosed } == true
             guard isOpen else { return [] }
         }
-        let shortLists = Set(Self.pagedLists).subtracting(longLists)
+        var lists = Set(Self.pagedLists).subtracting(longLists)
+        if state.capabilities?.has(.buildsWholeLists) == true {
+            lists.formUnion([.exchanges, .connections, .channels])
+        }
         let hasFewConsumers = (state.overview.value?.objectTotals.consumers ?? 0) <= Wiring.maxConsumers
-        let canShareWiring = shortLists.contains(.queues) && hasFewConsumers
-        return canShareWiring ? shortLists.union([.wiring]) : shortLists
+        if lists.contains(.queues), hasFewConsumers { lists.insert(.wiring) }
+        return lists
     }
 
     // MARK: Demand
@@ -161,11 +176,13 @@ struct Store: Sendable {
     private mutating func receive(_ reading: Reading, _ demand: Demand, at now: Duration) {
         switch reading {
         case .counts(let entries): lengths[.queues] = entries.count
-        case .exchanges(let list): lengths[.exchanges] = list.count
-        case .connections(let list): lengths[.connections] = list.count
-        case .channels(let list): lengths[.channels] = list.count
+        case .exchanges(let list): storeWholeList(Page(whole: list), of: .exchanges, in: \.exchanges, demand, at: now)
+        case .connections(let list):
+            storeWholeList(Page(whole: list), of: .connections, in: \.connections, demand, at: now)
+        case .channels(let list): storeWholeList(Page(whole: list), of: .channels, in: \.channels, demand, at: now)
         case .queue(let queue, let past?): state.history.record(past: past, of: queue.id, at: now)
         case .bindings(let list):
+            bindingCount = list.count
             // With many queues, the panels request bindings and consumers themselves, so these lists are not kept.
             whole.bindings = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
             showChosenVhost(of: .wiring, demand)
@@ -176,14 +193,16 @@ struct Store: Sendable {
         }
     }
 
-    /// Handles the first page of a list that spans all vhosts, and records how long that list is. If the page holds the
-    /// entire list, stores it at `list`, where both the diagnosis and the panel read it. Otherwise clears `list`.
+    /// Handles a list that spans all vhosts, or its first page, and records how long that list is. If the page holds the
+    /// entire list, stores it at `list`, where the panel reads it. Otherwise clears `list`.
     private mutating func storeWholeList<Item>(
         _ page: Page<Item>, of resource: Resource, in list: WritableKeyPath<WholeLists, Sample<[Item]>>,
         _ demand: Demand, at now: Duration
     ) {
         lengths[resource] = page.filteredCount
-        whole[keyPath: list] = page.isComplete ? Sample(value: page.items, sampledAt: now) : Sample()
+        // A long list is kept only while it is shared, to save memory.
+        let mayBeShown = shared.contains(resource) || !longLists.contains(resource)
+        whole[keyPath: list] = page.isComplete && mayBeShown ? Sample(value: page.items, sampledAt: now) : Sample()
         showChosenVhost(of: resource, demand)
     }
 
@@ -192,8 +211,8 @@ struct Store: Sendable {
         shared.contains(resource) && page.isComplete
     }
 
-    /// Copies the chosen vhost's items into the state, from the stored list that spans all vhosts. Does nothing unless
-    /// that list is shared with the diagnosis and a panel has requested it.
+    /// Copies a page of the chosen vhost's items into the state, from the stored list that spans all vhosts. Does
+    /// nothing unless that list is shared with the diagnosis and a panel has requested it.
     private mutating func showChosenVhost(of resource: Resource, _ demand: Demand) {
         guard shared.contains(resource), sources[resource] != nil else { return }
         let vhost = demand.page.vhost
@@ -201,20 +220,18 @@ struct Store: Sendable {
             guard vhost != nil else { return list }
             return list.map { items in items.filter { vhostOf($0).exact == vhost.exact } }
         }
+        let request = ListRequest(vhost: vhost)
         switch resource {
         case .queues: showPageOfAllQueues(demand.page)
         case .exchanges:
-            if let (list, time) = inVhost(whole.exchanges, \.vhost).timedValue {
-                show(Page(whole: list), at: time)
-            }
+            guard let (list, time) = whole.exchanges.timedValue else { return }
+            show(request.page(of: list, name: \.name, vhost: \.vhost), at: time)
         case .connections:
-            if let (list, time) = inVhost(whole.connections, \.vhost).timedValue {
-                show(Page(whole: list), at: time)
-            }
+            guard let (list, time) = whole.connections.timedValue else { return }
+            show(request.page(of: list, name: \.name, vhost: \.vhost), at: time)
         case .channels:
-            if let (list, time) = inVhost(whole.channels, \.vhost).timedValue {
-                show(Page(whole: list), at: time)
-            }
+            guard let (list, time) = whole.channels.timedValue else { return }
+            show(request.page(of: list, name: \.name, vhost: \.vhost), at: time)
         case .wiring:
             // Wait until the broker has answered or refused both lists.
             guard let time = whole.bindings.sampledAt, whole.consumers.sampledAt != nil else { return }

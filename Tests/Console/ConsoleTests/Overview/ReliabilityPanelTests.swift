@@ -144,7 +144,7 @@ struct ReliabilityPanelTests {
 func auditLine() throws {
     func console(overview: Int?, panelAt: Duration?) throws -> ConsoleState {
         let monitor = Fixture.monitor { monitor in
-            monitor[AuditResults.risks] = Sample(value: .some(overview), sampledAt: .seconds(50))
+            if let overview { monitor[AuditResults.risks] = Sample(value: overview, sampledAt: .seconds(50)) }
             if let panelAt { monitor[AuditResults.list] = Sample(value: Fixture.audit, sampledAt: panelAt) }
         }
         return try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)

@@ -35,9 +35,6 @@ struct AuditResults: Sendable {
     /// because its rows are rebuilt every second.
     static let maxOfAKind = 200
 
-    /// The overview runs an audit automatically only if the broker has at most this many queues.
-    private static let maxQueuesUnasked = 1_000
-
     /// The full audit. It reads every queue and binding, which takes RabbitMQ seconds for 10,000 queues. The monitor
     /// polls less often when a request is that slow.
     static let list = PolledList<AuditResults>(
@@ -46,15 +43,12 @@ struct AuditResults: Sendable {
             AuditResults(AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)))
         })
 
-    /// The number of critical findings, for the overview; nil on a broker that is too large to audit without being
-    /// asked.
-    static let risks = PolledList<Int?>("audit risks", minInterval: .seconds(30)) {
-        endpoint, vhost throws(EndpointError) in
-        guard let queueCount = try await endpoint.overview().objectTotals.queues, queueCount <= maxQueuesUnasked else {
-            return nil
-        }
-        return AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)).criticalCount
-    }
+    /// The number of critical findings, for the overview.
+    static let risks = PolledList<Int>(
+        "audit risks", minInterval: .seconds(30), needsSmallBroker: true,
+        fetch: { endpoint, vhost throws(EndpointError) in
+            AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)).criticalCount
+        })
 
     let report: AuditReport
     let page: Page<Item>
@@ -108,7 +102,7 @@ extension MonitorState {
         let overviewAudit = self[AuditResults.risks]
         let panelAudit = self[AuditResults.list]
         let audits: [(count: Int, sampledAt: Duration)?] = [
-            both(overviewAudit.value ?? nil, overviewAudit.sampledAt),
+            both(overviewAudit.value, overviewAudit.sampledAt),
             both(panelAudit.value?.report.criticalCount, panelAudit.sampledAt),
         ]
         return audits.compactMap { $0 }.max { $0.sampledAt < $1.sampledAt }
