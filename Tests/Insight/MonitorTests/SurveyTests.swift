@@ -47,6 +47,17 @@ import WarrenManagementModel
         #expect(page?.items.count == 500 && page?.filteredCount == 600)
     }
 
+    @Test("a chart's past waits for the first verdict, but not for long", arguments: [(2.0, 2.0), (15.0, 5.0)])
+    func verdictComesFirst(slowListTakes: Double, pastIsReadAt: Double) {
+        var broker = EndpointCapabilities.rabbit
+        broker.keepsHistory = true
+        var rig = MonitorRig(broker, diagnosis: DiagnosisOptions())
+        rig.work = { $0 == .survey(.policies) ? slowListTakes : 0 }
+        rig.send(.focus(Focus(chart: .overview)))
+        rig.run(until: 10)
+        #expect(rig.times(of: .keptSamples(.overview)).first == pastIsReadAt)
+    }
+
     @Test("a vhost that is not listed is asked for by its name, so that the broker says what is wrong")
     mutating func unknownVhost() {
         rig.run(until: 1)

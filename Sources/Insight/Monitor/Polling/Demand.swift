@@ -62,7 +62,9 @@ struct Demand: Equatable, Sendable {
         needs += flowNeeds(broker)
         // Fill an open chart once with the broker's past samples, unless polling is paused or they may be wrong.
         let mayCountQueueTwice = broker.precautions.recounts
-        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !mayCountQueueTwice {
+        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !mayCountQueueTwice,
+            !broker.awaitsFirstVerdict
+        {
             needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
         }
         return needs
@@ -72,8 +74,9 @@ struct Demand: Equatable, Sendable {
     private func resourceNeeds(_ broker: Circumstances) -> [Need] {
         let listKeys = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }
         let declaredLists = listKeys.sorted { $0.name < $1.name }.map(Resource.declared)
+        let mayReadEverything = broker.isSmall && !broker.awaitsFirstVerdict
         let resources = (Self.order + declaredLists).filter {
-            isPolled($0) && $0.isRequested(from: broker.capabilities, isSmall: broker.isSmall)
+            isPolled($0) && $0.isRequested(from: broker.capabilities, isSmall: mayReadEverything)
         }
         return resources.compactMap { resource -> Need? in
             guard let resourceQuery = query(for: resource, broker) else { return nil }
@@ -250,6 +253,8 @@ struct Circumstances: Equatable, Sendable {
     var precautions: Precautions
     /// See ``MonitorState/isSmallBroker``.
     var isSmall = false
+    /// Whether the diagnosis is still reading for its first verdict. Costly extras, such as a chart's past, wait for it.
+    var awaitsFirstVerdict = false
     /// Whether the broker reports how many messages go into and out of its queues.
     var countsMessages = false
     /// Whether a cluster is monitored for long, so that its traffic must be known before a node takes its counts with it.

@@ -296,7 +296,8 @@ struct MonitorCore: Sendable {
             capabilities: capabilities, longLists: store.longLists,
             shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
             counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions,
-            isSmall: store.isSmallBroker, countsMessages: store.state.overview.value?.countsMessages == true,
+            isSmall: store.isSmallBroker, awaitsFirstVerdict: survey?.awaitsFirstVerdict(at: now) == true,
+            countsMessages: store.state.overview.value?.countsMessages == true,
             awaitsFailover: survey?.isEarly(at: now) == false && store.state.cluster.nodes.count > 1)
         let newBasis = Basis(
             demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,

@@ -25,6 +25,8 @@ package struct DiagnosisOptions: Sendable {
 struct Survey: Sendable {
     /// Trends need a few readings soon after the start, so lists are read more often for this long.
     private static let earlyTime = Duration.seconds(20)
+    /// The longest time for which other requests give way to those of the first verdict.
+    private static let firstVerdictTime = Duration.seconds(5)
     /// A list whose default interval is at least this long holds settings, which may be read rarely if they are costly.
     /// A list with a shorter interval holds figures that keep changing, such as message counts.
     private static let settingsInterval = Duration.seconds(30)
@@ -78,6 +80,9 @@ struct Survey: Sendable {
 
     /// Whether lists are read more often than usual, as they are just after the start and throughout a hurried check.
     func isEarly(at now: Duration) -> Bool { options.isHurried || now < Self.earlyTime }
+
+    /// See ``Circumstances/awaitsFirstVerdict``.
+    func awaitsFirstVerdict(at now: Duration) -> Bool { !diagnosis.log.hasLooked && now < Self.firstVerdictTime }
 
     /// The lists that a rule of the diagnosis must see again before it can decide.
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }

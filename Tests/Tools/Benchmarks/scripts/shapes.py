@@ -130,16 +130,19 @@ def bindings(stack, builds, _):
 
 
 def first_screen(warren, broker):
-    """Seconds until the overview lists the queue with messages, and has a verdict."""
+    """Seconds until the overview lists the queue with messages, and until it has a verdict."""
+    def until(text):
+        while text not in (screen := subprocess.check_output([*tmux, "capture-pane", "-p"], text=True)):
+            assert time.monotonic() - began < 60, screen
+            time.sleep(0.02)
+        return time.monotonic() - began
+
     tmux = ["tmux", "-u", "-L", f"warren-bench-{os.getpid()}-{time.monotonic_ns()}"]
     time.sleep(5)  # RabbitMQ forgets its cached lists.
     began = time.monotonic()
     subprocess.run([*tmux, "new-session", "-d", "-x", "160", "-y", "48", "exec " + shlex.join([warren, address(broker)])], check=True)
     try:
-        while "parked" not in (screen := subprocess.check_output([*tmux, "capture-pane", "-p"], text=True)) or "✓" not in screen:
-            assert time.monotonic() - began < 60, screen
-            time.sleep(0.02)
-        return time.monotonic() - began
+        return until("parked"), until("✓")
     finally:
         subprocess.run([*tmux, "kill-server"])
 
@@ -155,8 +158,9 @@ def vhosts(stack, builds, _):
             api("PUT", f"{address(broker)}/api/vhosts/tenant-{number}")
             api("PUT", f"{address(broker)}/api/queues/tenant-{number}/work", {"durable": True})
         time.sleep(IDLE_SECONDS)
-        times = [[first_screen(warren, broker) for warren in builds] for _ in range(5)]
-        row(f"{count} vhosts: the first screen", "s", *map(statistics.median, zip(*times)))
+        runs_by_build = list(zip(*([first_screen(warren, broker) for warren in builds] for _ in range(5))))
+        for step, title in enumerate(("the first screen", "the first verdict")):
+            row(f"Vhosts: {count}, {title}", "s", *(statistics.median(run[step] for run in runs) for runs in runs_by_build))
 
 
 def main():
