@@ -65,7 +65,7 @@ struct Dashboard: Sendable {
         let foldedRows = QueueFamily.fold(rows, except: selected, context)
         foldedCount = rows.count - foldedRows.count
         addQueues(foldedRows.filter(isListed))
-        addUnacked(rows.filter(isListed))
+        addUnacked(rows.filter { $0.mayHoldDeliveries && isListed($0) })
         addClients(monitor)
         addRoutes(monitor, rows, context.problems)
     }
@@ -79,7 +79,7 @@ struct Dashboard: Sendable {
             let hasDeadLetters = (row.family?.deadLetters.totalReady ?? 0) > 0
             // A queue that is down has no counts, and may hold any number of messages.
             let isTroubledAndNotEmpty = ([row] + (row.family?.members ?? [])).contains {
-                $0.isProblem && $0.queue.messages != 0
+                $0.queue.messages != 0 && $0.isProblem
             }
             let holdsMessages = row.hasBacklog || hasDeadLetters || isTroubledAndNotEmpty
             return [
@@ -91,13 +91,7 @@ struct Dashboard: Sendable {
 
     /// Fills ``unacked``. The ranks are coarse, so that small changes do not reorder the rows.
     private mutating func addUnacked(_ rows: [QueueRow]) {
-        let consumedQueues = rows.filter {
-            let holdsDeliveries = ($0.queue.messagesUnacknowledged ?? 0) > 0
-            // The limit is nil if it is unknown or there are no consumers, and 0 if none can hold a delivery.
-            let mayHoldDeliveries = $0.unackedLimit != nil && $0.unackedLimit != .messages(0)
-            return holdsDeliveries || mayHoldDeliveries
-        }
-        unacked = Self.ordered(consumedQueues, name: \.id) { row in
+        unacked = Self.ordered(rows, name: \.id) { row in
             let meanUnacked = Self.mean(row.points) { $0.unacknowledged } ?? 0
             let shareOfPrefetch = row.prefetch.map { min(max(0, meanUnacked) / Double($0), 1) } ?? 0
             let quartersOfPrefetch = Int(shareOfPrefetch * 4)
@@ -244,6 +238,13 @@ extension QueueRow {
         if severityWithFamily == .critical { return 3 }
         if isStalled || overflows { return 2 }
         return severityWithFamily > .info ? 1 : 0
+    }
+
+    /// Whether it has unacknowledged deliveries, or consumers that can hold some.
+    fileprivate var mayHoldDeliveries: Bool {
+        if (queue.messagesUnacknowledged ?? 0) > 0 { return true }
+        // The limit is nil if it is unknown or there are no consumers, and 0 if none can hold a delivery.
+        return unackedLimit != nil && unackedLimit != .messages(0)
     }
 
     /// Whether messages wait in the queue. A few that only the latest sample shows are just passing through, and would

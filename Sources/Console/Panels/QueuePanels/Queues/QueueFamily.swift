@@ -23,8 +23,14 @@ package struct QueueFamily: Sendable {
         nameParts(name).dropFirst().contains(where: retryWords.contains)
     }
 
+    /// Splits by bytes, because it runs for every queue on every refresh, and characters take several times as long.
     private static func nameParts(_ name: String) -> [Substring] {
-        name.split { ".-_:".contains($0) }
+        name.utf8.split(whereSeparator: isSeparator).map(Substring.init)
+    }
+
+    private static func isSeparator(_ byte: UInt8) -> Bool {
+        let scalar = Unicode.Scalar(byte)
+        return scalar == "." || scalar == "-" || scalar == "_" || scalar == ":"
     }
 
     /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
@@ -54,7 +60,7 @@ package struct QueueFamily: Sendable {
     ) -> (workQueue: QueueID, holdsDeadLetters: Bool)? {
         let words = nameParts(id.name)
         for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
-            let nameBeforeSeparator = id.name[..<word.startIndex].dropLast()
+            let nameBeforeSeparator = Substring(id.name.utf8[..<word.startIndex].dropLast())
             let workQueue = QueueID(vhost: id.vhost, name: String(nameBeforeSeparator))
             guard listedIDs.contains(workQueue) else { continue }
             // A name such as `orders.retry.dlq` is a dead-letter queue, although its first marker says "retry".
@@ -106,7 +112,7 @@ extension Action {
 extension QueueRow {
     /// The severity of the worst problem of this queue or of one that is folded into its row.
     package var severityWithFamily: Problem.Severity {
-        (family?.members ?? []).map(\.severity).reduce(severity, max)
+        family?.members.map(\.severity).reduce(severity, max) ?? severity
     }
 
     /// Says which queue an action on this row applies to; nil if no queues are folded into it.
@@ -115,6 +121,7 @@ extension QueueRow {
         return "This applies only to \(id.name), not to the \(count.counting("queue")) folded into its row. "
             + "\(unfoldingKey) lists each queue."
     }
+
     /// Whether the queue holds messages for a retry. The diagnosis recognises such a queue only while it has messages,
     /// so the name is checked too.
     package var isRetryQueue: Bool {
