@@ -27,7 +27,6 @@ BATCH, REPORT_SECONDS = 50, 5.5
 # A full quorum queue tells its channels asynchronously, so it takes an uncertain number of messages beyond its limit.
 MAX_OVERSHOOT = 3
 MESSAGES_PER_SEGMENT = 3
-PUBLISHED_AFTER_CHANGE = 16
 SIDES = ["work", "twin"]
 OPERATOR_KEYS = {"max-length", "max-length-bytes", "message-ttl", "delivery-limit", "overflow"}
 
@@ -162,7 +161,7 @@ class Run:
             console.press(f"/{name}\r", "\x04")
             return console.expect("Cancel", " old").rpartition("policy?")[2]
 
-    def publish(self, side, count=PUBLISHED_AFTER_CHANGE):
+    def publish(self, side, count=16):
         self.sent[side] += count
         self.refused[side] = 0
         for _ in range(count):
@@ -196,11 +195,6 @@ class Run:
         lost = self.gone["publish"][0] - self.gone["change"][0]
         return self.case.kind == "quorum" and self.refused["twin"] and lost == self.refused["work"] and 0 < difference <= MAX_OVERSHOOT
 
-    def is_predicted_expiry(self, lost):
-        """Whether exactly the messages that came in under a named TTL of 0 are gone. They expire only at the head of the queue,
-        so they stay until any step removes the last older message ahead of them."""
-        return "expire after 0" in self.prediction and lost == PUBLISHED_AFTER_CHANGE - self.refused["work"]
-
     def judge(self):
         """Returns what was seen, for the statistics of the run."""
         counted = re.findall(COUNTED_LOSS, self.prediction)
@@ -214,8 +208,8 @@ class Run:
         for step, condition in CONDITIONS.items():
             if step == "publish" and self.differs_by_overshoot(excess[step] - explained):
                 explained = excess[step]
-            if (lost := excess[step] - explained) > 0:
-                assert re.search(condition, self.prediction) or self.is_predicted_expiry(lost), f"the step '{step}' lost {lost}"
+            if excess[step] > explained:
+                assert re.search(condition, self.prediction), f"the step '{step}' lost {excess[step] - explained}"
                 seen.add(f"named loss at '{step}'")
                 explained = excess[step]
         return seen or {"no loss"}
