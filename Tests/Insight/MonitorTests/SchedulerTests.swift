@@ -74,6 +74,27 @@ import WarrenManagementModel
         #expect([sent(beside: 20, after: 4), sent(beside: 20, after: 5)] == [2, 4])
     }
 
+    @Test("long lists wait for the first answers of the screen and then for each other, unless a request hangs")
+    func longLists() throws {
+        let lists = [Source.channels, .connections, .exchanges, .policies].map {
+            Need(query: .survey($0), priority: .background, pace: nil)
+        }
+        var scheduler = Scheduler()
+        func sent(at seconds: Int) -> [Query] { scheduler.dispatch(at: .seconds(seconds)) { _ in true }.map(\.query) }
+        func answer(_ query: Query, at seconds: Int) throws {
+            let request = try #require(scheduler.inFlight.first { $0.query == query })
+            scheduler.finish(request.id, replyTimes: [.milliseconds(1)], at: .seconds(seconds))
+        }
+        scheduler.setNeeds([Need(query: .allQueues, priority: .screen, pace: nil)] + lists, at: .zero)
+        #expect(sent(at: 0) == [.allQueues, .survey(.policies)])
+        try answer(.allQueues, at: 1)
+        #expect(sent(at: 1) == [.survey(.channels)])
+        try answer(.survey(.channels), at: 2)
+        #expect(sent(at: 2) == [.survey(.connections)])
+        #expect(sent(at: 6).isEmpty)
+        #expect(sent(at: 8) == [.survey(.exchanges)])
+    }
+
     @Test("a broker that has recovered gets more requests at once again")
     mutating func recovery() {
         rig.roundTrip = 0.2

@@ -35,6 +35,15 @@ indirect enum Query: Hashable, Sendable {
 
     /// The query for all queues, on a broker whose queues fit on one page.
     static let allQueues = Query.queues(QueuePageRequest(pageSize: EndpointCapabilities.largestPage))
+
+    /// Whether it reads all connections, channels or exchanges of a broker that has more than one page of them. Shorter
+    /// lists have other queries.
+    var isLongList: Bool {
+        switch self {
+        case .survey(.connections), .survey(.channels), .survey(.exchanges): true
+        default: false
+        }
+    }
 }
 
 /// What an endpoint has answered to a ``Query``.

@@ -6,6 +6,7 @@ import WarrenManagementModel
 /// - Needs for the same query are merged. A new query is due at once, and a reply that is no longer needed is dropped.
 /// - The most urgent queries go first, as many at once as the ``LinkEstimate`` allows.
 /// - A query that is expensive for the broker is repeated less often, and the background stays within a ``Budget``.
+/// - Long lists are read one after another, and only when the screen has its first answers.
 /// - A query that fails or hangs does not stop the others.
 struct Scheduler: Sendable {
     /// A query that has been sent.
@@ -156,7 +157,8 @@ struct Scheduler: Sendable {
         guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
         // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
-        // One request for the nodes and one for the screen may always be in flight, whatever the limits.
+        if need.query.isLongList, inFlight.contains(where: { holdsBackLongLists($0, at: now) }) { return false }
+        // One request for the nodes and one for the screen may always be in flight, whatever the other limits.
         let isUrgent = need.priority == .nodes || need.priority == .screen
         if isUrgent, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
         // `others` counts the requests that were sent outside the scheduler. They may be stuck on a silent node, so
@@ -168,6 +170,14 @@ struct Scheduler: Sendable {
         guard inFlight.count + otherRequests < hardLimit else { return false }
         let activeRequests = inFlight.count { now < hangsAt($0) }
         return activeRequests < link.concurrency
+    }
+
+    /// RabbitMQ 4.3 needs half as much processor time again for two long lists at once as for one after the other. A long
+    /// list also slows down the replies that an empty screen is waiting for.
+    private func holdsBackLongLists(_ request: Request, at now: Duration) -> Bool {
+        guard now < hangsAt(request) else { return false }
+        let fillsEmptyScreen = request.need.priority == .screen && self[request.query].answeredAt == nil
+        return request.query.isLongList || fillsEmptyScreen
     }
 
     /// The time from which a request counts as hanging. It allows a round trip for each request that the broker may
