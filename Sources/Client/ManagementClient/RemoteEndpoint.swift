@@ -90,6 +90,19 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return capabilities
     }
 
+    /// Returns as soon as the broker has accepted the login, and otherwise throws as ``capabilities()`` does.
+    ///
+    /// It first asks who the user is. The overview takes RabbitMQ much longer if it has many vhosts, and a minute while a
+    /// node is unresponsive.
+    package func checkLogin() async throws(EndpointError) {
+        do throws(EndpointError) {
+            if try await user() != nil { return }
+        } catch .refused, .server {
+            // This may be no broker at all, which the overview will show.
+        }
+        _ = try await capabilities()
+    }
+
     /// Reads the overview and checks that it comes from a broker, because any kind of server may listen at an address
     /// that the user typed.
     private func overviewOfVerifiedBroker() async throws(EndpointError) -> Overview {

@@ -213,28 +213,3 @@ package struct RemoteTarget: Sendable {
         }
     }
 }
-
-extension RemoteEndpoint {
-    /// How long to wait for the overview before also asking who the user is.
-    private static let identityDelay: Duration = .milliseconds(500)
-
-    /// Returns as soon as the broker has accepted the login.
-    ///
-    /// While a node is unresponsive, RabbitMQ takes a minute to send the overview, so a cheaper request runs beside it.
-    fileprivate func checkLogin() async throws {
-        try await withThrowingTaskGroup(of: Bool.self) { group in
-            defer { group.cancelAll() }
-            group.addTask {
-                _ = try await self.capabilities()
-                return true
-            }
-            group.addTask {
-                try await Task.sleep(for: Self.identityDelay)
-                // If this fails, the other request says why.
-                return (try? await self.identity()) != nil
-            }
-            // Each task returns whether the login was accepted. Wait for the first that returns true.
-            while try await group.next() == false {}
-        }
-    }
-}
