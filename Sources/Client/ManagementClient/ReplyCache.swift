@@ -36,7 +36,7 @@ final class ReplyCache: Sendable {
             keep(lastEntry, for: request.path, lifetime: lifetime)
             return lastList
         }
-        let ranges = body.withUnsafeReadableBytes(Self.objectRanges)
+        let ranges = body.withUnsafeReadableBytes(JSONList.objectRanges)
         let hashes = body.withUnsafeReadableBytes { bytes in
             ranges.map { Self.hash(UnsafeRawBufferPointer(rebasing: bytes[$0])) }
         }
@@ -77,35 +77,6 @@ final class ReplyCache: Sendable {
         var hasher = Hasher()
         hasher.combine(bytes: bytes)
         return hasher.finalize()
-    }
-
-    /// Finds the byte ranges of the objects in the outermost arrays of a JSON text. Validation is left to the decoder.
-    private static func objectRanges(in bytes: UnsafeRawBufferPointer) -> [Range<Int>] {
-        var ranges: [Range<Int>] = []
-        var isInArray = false
-        var isInString = false
-        var depth = 0
-        var start = 0
-        var index = 0
-        while index < bytes.count {
-            switch bytes[index] {
-            // Skip the character that a backslash escapes.
-            case UInt8(ascii: "\\"): index += 1
-            case UInt8(ascii: "\""): isInString.toggle()
-            case _ where isInString: break
-            case UInt8(ascii: "[") where depth == 0: isInArray = true
-            case UInt8(ascii: "]") where depth == 0: isInArray = false
-            case UInt8(ascii: "{") where isInArray:
-                if depth == 0 { start = index }
-                depth += 1
-            case UInt8(ascii: "}") where depth > 0:
-                depth -= 1
-                if depth == 0 { ranges.append(start..<index + 1) }
-            default: break
-            }
-            index += 1
-        }
-        return ranges
     }
 
     private static func replacingWithNull(_ ranges: [Range<Int>], in body: ByteBuffer) -> ByteBuffer {

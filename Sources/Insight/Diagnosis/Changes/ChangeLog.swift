@@ -313,11 +313,24 @@ extension ExchangeInfo {
 extension String {
     /// False for a name that the broker, Warren or a library has generated.
     fileprivate var isChosenName: Bool {
-        guard !isEmpty, !["amq.", "warren.", "mqtt-subscription-"].contains(where: hasPrefix) else { return false }
-        let minRandomLength = 8
-        return !split { !$0.isHexDigit }.contains {
-            $0.count >= minRandomLength && $0.contains(where: \.isLetter) && $0.contains(where: \.isNumber)
+        !isEmpty && !Self.generatedPrefixes.contains(where: hasPrefix) && !hasRandomPart
+    }
+
+    private static let generatedPrefixes = ["amq.", "warren.", "mqtt-subscription-"]
+    private static let minRandomLength = 8
+
+    /// Whether it contains a long hexadecimal number with both letters and digits, such as part of a UUID.
+    private var hasRandomPart: Bool {
+        var run = (letters: 0, digits: 0)
+        for byte in utf8 {
+            switch Unicode.Scalar(byte) {
+            case "0"..."9": run.digits += 1
+            case "a"..."f", "A"..."F": run.letters += 1
+            default: run = (0, 0)
+            }
+            if run.letters > 0, run.digits > 0, run.letters + run.digits >= Self.minRandomLength { return true }
         }
+        return false
     }
 }
 
