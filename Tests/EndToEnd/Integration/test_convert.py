@@ -208,7 +208,8 @@ def test_a_user_who_could_not_bind_the_new_queue_changes_nothing(shop):
     shop.place.broker.api("PUT", "users/narrow", {"password": "secret", "tags": "policymaker"})
     shop.api("PUT", "permissions", "/narrow", {"configure": ".*", "write": "^(warren|amq)", "read": ".*"})
     shop.place.environment.update(WARREN_USER="narrow", WARREN_PASSWORD="secret")
-    result = shop.convert("jobs")
+    # RabbitMQ shows its listeners only to a user with the monitoring tag.
+    result = shop.convert("jobs", "--amqp", f"amqp://127.0.0.1:{shop.place.broker.ports['amqp'][0]}")
     assert result.returncode != 0 and "Converts jobs" in result.stderr and shop.types() == {"jobs": "classic"}, result
 
 
