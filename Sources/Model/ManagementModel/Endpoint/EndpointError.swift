@@ -102,7 +102,7 @@ extension EndpointError: CustomStringConvertible {
             case .refused(let resource, let reason):
                 "the broker refused \(resource): \(reason)"
             case .noUsableListener(let host, let reason):
-                "the broker refused AMQP at \(host): \(reason)"
+                "cannot use AMQP at \(host): \(reason)"
             case .notBegun(let what, let reason):
                 "\(what) did not begin: \(reason)"
             case .tunnelFailed(let reason), .notPermitted(let reason), .diskFailed(let reason):
