@@ -94,9 +94,10 @@ class Application:
         return sorted(at for at in list(self.confirms.values()) if start < at < end)
 
     def has_delivered_all(self, until):
-        """Whether it confirms again since `until`, and everything that was confirmed before has arrived."""
+        """Whether a message that was confirmed after `until` has arrived, and so has everything that was confirmed before."""
         confirms = dict(self.confirms)
-        return max(confirms.values()) > until and all(number in self.deliveries for number, at in confirms.items() if at < until)
+        has_resumed = any(number in self.deliveries for number, at in confirms.items() if at > until)
+        return has_resumed and all(number in self.deliveries for number, at in confirms.items() if at < until)
 
     def gaps(self):
         """The times between two deliveries: when each began, since when a confirmed message waited in it, and its end."""
