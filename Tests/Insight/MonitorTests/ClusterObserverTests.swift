@@ -245,3 +245,41 @@ func firstPoll() {
     #expect(report.queues.map(\.leader) == [nil, "b"])
     #expect(report.stillSafe.contains("Stopped: mail."))
 }
+
+@Test("a queue on the small side is available through all of its members there, even if one is found cut off later")
+func smallSideFoundNodeByNode() {
+    var observer = ClusterObserver()
+    observer.nodeListInterval = 60_000
+    observer.isAsked = true
+    let names = ["a", "b", "c", "d", "e"]
+    var ledger = QueueInfo(vhost: "/", name: "ledger")
+    ledger.type = "quorum"
+    ledger.leader = "e"
+    ledger.members = ["a", "d", "e"]
+    func hear(_ answer: NodeSignal.Answer, from node: String) {
+        observer.record(NodeSignal(node: node, from: observer.log.now - 100, to: observer.log.now, answer: answer))
+    }
+    for second in 1...8 {
+        let isSplit = second > 2
+        observer.advance(to: Milliseconds(seconds: Double(second)), wallClock: Double(second))
+        var reaches = Dictionary(uniqueKeysWithValues: names.map { ($0, NodeSignal.Reach.up) })
+        if !isSplit {
+            hear(.list(reaches, drained: []), from: "a")
+            observer.record([QueueLeadership(ledger)], from: observer.log.now - 100)
+        }
+        for name in names { hear(.heartbeat(.answers), from: name) }
+        if isSplit { reaches["e"] = .gone }
+        hear(.members(reaches), from: "b")
+        // The majority misses the second node only in its last report.
+        if second == 8 { reaches["d"] = .silent }
+        hear(.members(reaches), from: "a")
+    }
+    let members = ["a": "noconnection", "d": "follower", "e": "leader"].sorted(by: <).map { node, state in
+        var member = ReplicaStatus(node: node)
+        member.state = state
+        return member
+    }
+    observer.record(members, of: ledger.id, from: observer.log.now - 50)
+    #expect(observer.log.cluster.sides.first == ["e"])
+    #expect(observer.log.events.filter { $0.kind == .confined }.map(\.text) == ["d and e"])
+}

@@ -261,7 +261,8 @@ extension ClusterObserver {
         else { return }
         queues[index].isLoggedAsConfined = true
         let id = queue.report.id
-        let side = cluster.sides.first { $0.contains(leader) } ?? queue.smallSide
+        // The cluster's sides may still lack members that have not been found to be cut off.
+        let side = Set(queue.smallSide).union(cluster.sides.first { $0.contains(leader) } ?? []).sorted()
         let event = Event(
             at: node.since ?? log.now, notBefore: node.notBefore, kind: .confined, node: leader, vhost: id.vhost,
             queue: id.name, text: side.listed)
