@@ -35,12 +35,13 @@ extension TmuxSession {
         }
     }
 
-    /// The dialog on the screen ignores keys other than Tab in its first moments, and Enter while it reads its object.
+    /// The dialog on the screen ignores Enter while it reads its object, and keys other than Tab in its first moments.
+    /// A form asks again if it is submitted in the first moments of its preview.
     private func waitUntilDialogListens() async throws {
-        try await Task.sleep(for: .confirmDelay)
         try await wait(for: "a dialog that takes keys") { screen in
-            !screen.contains { $0.contains(/Reading (?:the .* again|what goes)|Checking the queues/) }
+            !screen.contains { $0.contains(/Refreshing the|Checking (?:the queues|for side effects)/) }
         }
+        try await Task.sleep(for: .confirmDelay)
     }
 
     /// Presses a key until some line contains a text.
