@@ -53,6 +53,8 @@ package struct ConsoleState: PanelContext {
     package var status: StatusMessage? { didSet { statusAt = now } }
     /// When the status message appeared.
     private(set) var statusAt: Duration = .zero
+    /// Later results of earlier changes that wait for the status line, the oldest first.
+    var waitingFollowUps: [StatusMessage] = []
     /// The bulk change in progress, whose steps are sent one at a time; nil if there is none.
     @Indirect var bulkRun: BulkRun?
     /// The changes that were sent and not answered, the oldest first.

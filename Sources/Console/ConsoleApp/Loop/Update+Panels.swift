@@ -51,6 +51,7 @@ extension ConsoleState {
             return apply(effects)
         case .status(let message): status = message
         case .appendToStatus(let text): status?.text += text
+        case .followUp(let message): waitingFollowUps.append(message)
         case .dialog(let next?): dialog = next
         case .dialog(nil): closeDialog()
         case .form(let form): open(form)

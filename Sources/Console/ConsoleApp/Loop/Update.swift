@@ -175,6 +175,7 @@ extension ConsoleState {
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
+        showNextFollowUp()
         effects += checkUnknownResults() + requestFormPreview() + requestBulkSideEffects()
         effects += refreshConfirmation()
         return effects

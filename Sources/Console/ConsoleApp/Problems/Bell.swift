@@ -1,5 +1,4 @@
 import WarrenAdminPanels
-import WarrenClusterPanels
 import WarrenConfig
 import WarrenConsoleKit
 import WarrenDiagnosis
@@ -143,9 +142,6 @@ struct Bell: Sendable {
 }
 
 extension ConsoleState {
-    /// How long a status message stays before a notification about a problem may replace it.
-    private static let statusReadingTime: Duration = .seconds(5)
-
     /// Looks for new problems, and notifies the user of those that are due.
     mutating func ringBell() -> [Effect] {
         // The steps below use both the bell and the rest of the state, so take the bell out until they are done.
@@ -190,8 +186,7 @@ extension ConsoleState {
         }
     }
 
-    /// Shows the reported problem as the status message, once, and removes it when the problem ends. It does not
-    /// replace a status message that is recent or pending, or that announces a node's failure.
+    /// Shows the reported problem as the status message, once, and removes it when the problem ends.
     private mutating func showReportedProblem(_ bell: inout Bell) {
         guard let report = bell.lastReport else { return }
         let problemStillExists = bell.isPresent(report.call)
@@ -200,10 +195,7 @@ extension ConsoleState {
             bell.lastReport = nil
             return
         }
-        let isStatusImportant = status?.outcome == .pending || status == failover.incidentStatus
-        let hadTimeToRead = now - statusAt >= Self.statusReadingTime
-        let canReplaceStatus = hadTimeToRead && !isStatusImportant
-        guard !report.wasShown, status == nil || canReplaceStatus else { return }
+        guard !report.wasShown, isStatusLineFree else { return }
         status = report.status
         bell.lastReport?.wasShown = true
     }

@@ -32,7 +32,7 @@ package struct AckWatch: Hashable, Sendable {
     }
 
     /// Waits until the worker is back on all its queues, or ``patience`` has passed. Returns the queue that fares worst;
-    /// nil if all were deleted with the connection.
+    /// nil if none of them exists any more.
     package func wait(at endpoint: any Inspecting) async throws(EndpointError) -> (
         queue: QueueID, status: Status
     )? {

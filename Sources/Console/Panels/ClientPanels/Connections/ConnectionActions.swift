@@ -87,14 +87,14 @@ private struct ReportAcks: PanelRequest {
     func send(_ context: BrokerServices) {
         Task {
             let (outcome, text) = await result(at: context.endpoint)
-            context.post([.status(StatusMessage(outcome: outcome, text: "close \(client): \(text)"))])
+            context.post([.followUp(StatusMessage(outcome: outcome, text: "close \(client): \(text)"))])
         }
     }
 
     private func result(at endpoint: any Inspecting) async -> (StatusMessage.Outcome, String) {
         do {
             guard let (queue, status) = try await watch.wait(at: endpoint) else {
-                return (.note, "its queues were deleted with it")
+                return (.note, "its queues no longer exist")
             }
             return (status >= .idle ? .accepted : .failed, status.words(for: queue.name))
         } catch {
