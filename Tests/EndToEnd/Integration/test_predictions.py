@@ -39,6 +39,8 @@ CONDITIONS = {
     "publish": f"{LENGTH}|{RETENTION}|expire after 0",
     "requeue": "dropped from the head|delivery fails more than 0|expire after 0",
     "fail": "delivery fails more than [012] |dropped from the head|expire after 0",
+    # A message expires only at the head of its queue, so an older one without a TTL protects it until that is taken.
+    "hold": "expire after 0",
     "reject": "Rejected messages are dropped"}
 
 
@@ -126,12 +128,13 @@ class Run:
         place.bind(f"{side}.dead", "kept", side)
         place.declare(side, case.kind, **case.arguments)
         self.publish(side, case.rejected)
-        self.reject(side, case.rejected)
+        self.hold(side, case.rejected)
+        self.reject(side)
         self.publish(side, case.delayed)
         for tag in self.take(side, case.delayed):
             self.channel.basic_reject(tag)
         self.publish(side, case.unacked)
-        self.held[side] = self.take(side, case.unacked)
+        self.hold(side, case.unacked)
         self.publish(side, case.ready)
 
     def change(self, side):
@@ -180,8 +183,11 @@ class Run:
             for tag in self.take(side, 1):
                 self.channel.basic_reject(tag)
 
-    def reject(self, side, count=2):
-        for tag in self.take(side, count):
+    def hold(self, side, count=2):
+        self.held[side] = self.take(side, count)
+
+    def reject(self, side):
+        for tag in self.held[side]:
             self.channel.basic_reject(tag, requeue=False)
 
     def count(self, step, counts):
