@@ -246,6 +246,28 @@ import WarrenManagementModel
     }
 
     @Test(
+        "failures in the past of a retry queue are judged only against the past of its work queue",
+        arguments: [true, false])
+    mutating func copiedRetries(retriesSucceed: Bool) throws {
+        let failed = { (age: Int) in (1_000 - age) / 5 }
+        let published = { (age: Int) in retriesSucceed ? 3 * failed(age) : 6 }
+        var scene = Scene(time: 0)
+        let arguments: Fields = [
+            "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "mail", "x-message-ttl": 30_000,
+        ]
+        scene.queue("mail.retry", arguments, ready: 6, unread: failed(0) - 6)
+        let acked = { (age: Int) in published(age) + failed(age) - 6 }
+        scene.consumed("mail", acked: acked(0), unread: published(0) - acked(0))
+        let waiting = { (_: Int) in 6 }
+        try look(at: scene, pastOf: "mail.retry", ["publish": failed, "messages": waiting, "messages_ready": waiting])
+        #expect(alarms.map(\.kind) == [])
+        #expect(isWaiting && diagnosis.requests.contains(.queue(QueueID(vhost: "/", name: "mail"))))
+
+        try tellPast(of: "mail", in: scene, ["publish": published, "deliver_get": acked, "ack": acked])
+        #expect(alarms.map(\.kind) == (retriesSucceed ? [] : [.endlessRetries]))
+    }
+
+    @Test(
         "a delay queue that worked for half a minute, and then only filled, is blocked, in whatever order the answers come",
         arguments: [[5, 10, 15], [10, 5, 15]])
     mutating func blockedDelay(sampledAt: [Int]) throws {

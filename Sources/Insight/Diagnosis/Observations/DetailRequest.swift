@@ -114,7 +114,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isUnread: record.askedAt == nil) }
         }
-        return (rankedSuspects + workQueuesOfHeldTasks(facts) + otherSuspects).uniqued(on: \.id)
+        let workQueues = workQueuesOfHeldTasks(facts) + workQueuesOfRetries(facts)
+        return (rankedSuspects + workQueues + otherSuspects).uniqued(on: \.id)
     }
 
     /// When to read an object alone because its list repeats itself; nil if there is no need. On an idle broker once is
@@ -191,6 +192,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             guard isUnread, isHistoryTooShort else { return nil }
             return Suspect(id: workID, rank: .troubled, isUnread: true)
         }
+    }
+
+    /// The work queues, even empty ones, whose history shows whether the retries in their delay queues succeed.
+    private static func workQueuesOfRetries(_ facts: Facts) -> [Suspect] {
+        facts.deadLetterSources.keys.compactMap(facts.queue)
+            .filter { $0.record.askedAt == nil && $0.hasConsumers && Retries.needHistory(of: $0) }
+            .map { Suspect(id: $0.id, rank: .troubled, isUnread: true) }
     }
 
     /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Reading it fetches the

@@ -12,6 +12,13 @@ struct Retries: Sendable {
         /// Running counts of failed attempts, of new messages and of finished messages.
         var failures, fresh, finished: Timeline<Int>
         var delay: Seconds = 0
+
+        /// For how long the loop must be observed.
+        func period(_ facts: Facts) -> Seconds { max(facts.periods.trend, Retries.rounds * delay) }
+
+        /// Whether the new and the finished messages are known for a whole period. They are counted by the work queue,
+        /// whose history may be much shorter than that of the retry queue.
+        func knowsTraffic(over period: Seconds) -> Bool { min(fresh.span, finished.span) >= period }
     }
 
     /// The minimum observation period, as a multiple of the retry delay. If retries succeed or are given up, the number
@@ -57,6 +64,14 @@ struct Retries: Sendable {
         let retries = Self.loops(of: queue).lazy.compactMap { Self($0, of: queue, wasRetrying: wasRetrying) }.first
         guard let retries else { return nil }
         self = retries
+    }
+
+    /// Whether a retry queue shows steady failures that cannot be judged without the history of `queue`.
+    static func needHistory(of queue: QueueFacts) -> Bool {
+        delayQueueLoops(of: queue).contains { loop in
+            let period = loop.period(queue.facts)
+            return loop.failures.rises(over: period) && !loop.knowsTraffic(over: period)
+        }
     }
 
     /// The ways in which the queue's failed messages return to it: through the delayed retries of a quorum queue, or
@@ -110,7 +125,8 @@ struct Retries: Sendable {
     /// Nil unless the messages in this loop keep failing. If a framework limits the attempts, nearly every task must
     /// fail. Otherwise the waiting messages must pile up, or the same ones must keep circling.
     private init?(_ loop: Loop, of queue: QueueFacts, wasRetrying: Bool) {
-        let period = max(queue.facts.periods.trend, Self.rounds * loop.delay)
+        let period = loop.period(queue.facts)
+        guard wasRetrying || loop.knowsTraffic(over: period) else { return nil }
         let failureCount = loop.failures.change(over: period)
         let keepsFailing = wasRetrying ? failureCount > 0 : loop.failures.rises(over: period)
         guard keepsFailing,
