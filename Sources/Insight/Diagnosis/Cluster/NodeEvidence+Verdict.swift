@@ -224,6 +224,8 @@ extension NodeEvidence {
     /// heartbeats succeed, or if the failure is not certain yet.
     private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let run = heartbeatRuns[old.name], run.fails else { return nil }
+        // A heartbeat that was sent while no node answered may have been lost in the console's own network.
+        if run.answer == .silent, run.askedAt < inContactSince { return nil }
         // A heartbeat that got no answer does not show exactly when the node failed, so allow a margin.
         let failingSince = run.since + (run.answer == .silent ? Self.orderMargin : 0)
         // Look for a peer that confirms the failure. A peer without a majority counts only once several heartbeats have

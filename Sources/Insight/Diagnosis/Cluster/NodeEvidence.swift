@@ -140,7 +140,7 @@ struct NodeEvidence: Sendable {
     /// When the most recent answered request was sent.
     private var lastContactAt = -Milliseconds.infinity
     /// The start of the current run of answers, in which no pause was longer than ``maxBreak``.
-    private var inContactSince = -Milliseconds.infinity
+    private(set) var inContactSince = -Milliseconds.infinity
 
     /// Adds one answer, or one failed heartbeat, to the evidence. `known` is the cluster as it was last judged.
     mutating func record(_ signal: NodeSignal, known: Cluster) {

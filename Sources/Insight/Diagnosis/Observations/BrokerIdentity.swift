@@ -28,7 +28,9 @@ struct BrokerIdentity: Sendable {
     {
         guard let node = overview.node else { return }
         // The listeners name all running members, but only to a user with the monitoring tag.
-        let members = Set(overview.listeners.compactMap(\.node) + [node])
+        var members = Set(overview.listeners.compactMap(\.node) + [node])
+        // The list of nodes may still be that of a former cluster, unless it has the answering node.
+        if nodes.contains(where: { $0.name == node }) { members.formUnion(nodes.map(\.name)) }
         if let predecessor = newcomer?.predecessor, !members.isDisjoint(with: predecessor.nodes) {
             newcomer = nil
             known = predecessor

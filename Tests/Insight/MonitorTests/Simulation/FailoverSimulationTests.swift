@@ -22,6 +22,16 @@ func startDuringFreeze() throws {
     try failoverSimulation(seed: 1_724)
 }
 
+@Test("a heartbeat that was lost in the console's own network does not make a node silent")
+func heartbeatLostDuringGap() throws {
+    try failoverSimulation(seed: 820)
+}
+
+@Test("another member that answers through a load balancer is not taken for a replacement of the first")
+func memberBehindBalancer() throws {
+    try failoverSimulation(seed: 1_230)
+}
+
 @Test("a console that always answers \"unknown\" fails the simulation")
 func ignorantConsole() throws {
     let console = try #require(
