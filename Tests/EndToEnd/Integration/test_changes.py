@@ -218,8 +218,12 @@ def test_a_look_without_a_copy_warns_of_dead_letters_that_failed_more_often_than
 
 
 @on("4.3")
-@pytest.mark.parametrize("comes_back", [True, pytest.param(False, marks=pytest.mark.long)])
-def test_after_a_close_the_console_says_whether_the_acks_have_resumed(place, comes_back):
+@pytest.mark.parametrize("then, result", [
+    ("the worker comes back", "acks have resumed on jobs"),
+    pytest.param("the worker stays away", "jobs still lacks a consumer", marks=pytest.mark.long),
+    pytest.param("the queue is deleted", "its queues no longer exist", marks=pytest.mark.long),
+])
+def test_after_a_close_the_console_says_whether_the_acks_have_resumed(place, then, result):
     def connect():
         parameters = pika.URLParameters(f"{place.uri}?heartbeat=0")
         parameters.client_properties = {"connection_name": "worker"}
@@ -238,7 +242,9 @@ def test_after_a_close_the_console_says_whether_the_acks_have_resumed(place, com
         console.press("y")
         console.expect("waiting for its acks")
         with connect() as connection:
-            if comes_back:
-                channel = connection.channel()
+            channel = connection.channel()
+            if then == "the worker comes back":
                 channel.basic_ack(next(channel.consume("jobs"))[0].delivery_tag)
-            console.expect("acks have resumed on jobs" if comes_back else "jobs still lacks a consumer")
+            elif then == "the queue is deleted":
+                channel.queue_delete("jobs")
+            console.expect(result)

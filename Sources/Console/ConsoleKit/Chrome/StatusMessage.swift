@@ -23,8 +23,11 @@ package struct StatusMessage: Hashable, Sendable {
 
     package static func note(_ text: String) -> StatusMessage { StatusMessage(outcome: .note, text: text) }
 
-    /// How long the message is shown once its outcome is known. Warnings and failures stay longer than other messages.
-    package var lifetime: Duration { outcome == .warning || outcome == .failed ? .seconds(120) : .seconds(20) }
+    /// Whether it is a warning or a failure.
+    package var isBadNews: Bool { outcome == .warning || outcome == .failed }
+
+    /// How long the message is shown once its outcome is known.
+    package var lifetime: Duration { isBadNews ? .seconds(120) : .seconds(20) }
 
     /// The message as it is drawn, with a sign for its outcome.
     package var footnote: Footnote {

@@ -13,13 +13,26 @@ struct FollowUpTests {
     func waitsForItsTurn() throws {
         var state = try Fixture.console()
         let refusal = StatusMessage(outcome: .failed, text: "purge mail: access refused")
+        let silent = StatusMessage(outcome: .failed, text: "close biller: a new consumer of bills has acked nothing")
         state.status = refusal
-        _ = state.update(.news([.followUp(missing), .followUp(resumed)]), at: state.now)
-        for message in [refusal, missing, resumed] {
+        _ = state.update(.news([.followUp(missing), .followUp(silent)]), at: state.now)
+        for message in [refusal, missing, silent] {
             _ = state.update(.tick, at: state.now + .seconds(4))
             #expect(state.shownStatus == message)
             _ = state.update(.tick, at: state.now + .seconds(1))
         }
+    }
+
+    @Test("after a bulk close, a failure appears before the successes, and they wait until it has expired")
+    func badNewsGoesFirst() throws {
+        var state = try Fixture.console()
+        let successes = Array(repeating: PanelEffect.followUp(resumed), count: 50)
+        _ = state.update(.news(successes + [.followUp(missing)]), at: state.now)
+        #expect(state.shownStatus == missing)
+        _ = state.update(.tick, at: state.now + missing.lifetime - .seconds(1))
+        #expect(state.shownStatus == missing)
+        _ = state.update(.tick, at: state.now + .seconds(1))
+        #expect(state.shownStatus == resumed)
     }
 
     @Test("a follow-up waits as long as a change is pending, and appears at once on an empty status line")
