@@ -546,6 +546,12 @@ private let surroundings: [Situation] = [
         scene.nodes.append(NodeReport(NodeInfo(name: "mq-2"), state: .down))
         scene.queue("orders", more: ["state": "down", "node": "mq-2"])
     },
+    Situation(
+        "a queue is in a minority while its nodes are running", "critical queue-down orders",
+        saying: "most members are unreachable", minutes: 1
+    ) { scene, _ in
+        scene.queue("orders", more: ["state": "minority", "members": ["mq-1", "mq-2", "mq-3"]])
+    },
     Situation("a node cannot reach another", "critical partition mq-1", minutes: 1) { scene, _ in
         scene.nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
         scene.nodes[0].unreachable = ["mq-2"]
@@ -726,12 +732,12 @@ func shovelWithoutDefinition() throws {
 @Test("every kind of problem has a situation")
 func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
-    // A queue is down with its node, old dead letters are no alarm, and each sign of repeated work has a cause.
+    // Old dead letters are no alarm, and each sign of repeated work has a cause.
     // `MonitorTests` has lost followers and a stopped vhost, from recorded answers.
     // `ChangeTests` has a replaced node, and `AgeTests` the wait limit.
     #expect(
         Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
-            .nodeReplaced, .followersLost, .vhostDown, .queueDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
+            .nodeReplaced, .followersLost, .vhostDown, .waitLimitExceeded, .oldDeadLetters, .workRepeats,
         ])
 }
 

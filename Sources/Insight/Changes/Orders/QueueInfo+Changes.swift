@@ -37,7 +37,7 @@ extension QueueInfo {
         let members = Set(self.members ?? [])
         let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
         guard isMinority || self.state == "minority" else { return nil }
-        return "the queue is unavailable: most of its members are down"
+        return "the queue is unavailable: most members are unreachable"
     }
 
     package func outageRefusal(among nodes: [NodeInfo]) -> String? {

@@ -64,7 +64,8 @@ struct QueueDown: ProblemRule {
     var summary: String {
         if isPaused { return "paused: it accepts messages, but delivers none" }
         if let smallSide { return "cut off: reachable only on the side of \(smallSide.listed)" }
-        return state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)"
+        // The members of a queue in a minority may well be running, as during a partition and just after it.
+        return state == "minority" ? "unavailable: most members are unreachable" : "unavailable: \(state)"
     }
     var evidence: [String] {
         ["The broker reports the state \"\(state)\"." + (nodes.isEmpty ? "" : " The queue is on \(nodes.listed).")]

@@ -48,7 +48,7 @@ struct ChangesWithoutMajorityTests {
         for action in [Action.purgeQueue, .browse, .publish] { #expect(state.refusal(of: action) == nil) }
         _ = state.press(["j"])
         for action in [Action.purgeQueue, .browse, .publish] {
-            #expect(state.refusal(of: action)?.contains("most of its members are down") == true)
+            #expect(state.refusal(of: action)?.contains("most members are unreachable") == true)
         }
     }
 

@@ -62,7 +62,7 @@ private let impossible = [
     Impossible("delete an exclusive queue", .deleteQueue, "exclusive to the connection", exclusive),
     Impossible("get from an exclusive queue", .browse, "exclusive to the connection", exclusive),
     Impossible("bind an exclusive queue", .bind, "exclusive to the connection", exclusive),
-    Impossible("purge a queue in a minority", .purgeQueue, "most of its members are down", minority),
+    Impossible("purge a queue in a minority", .purgeQueue, "most members are unreachable", minority),
     Impossible("get where the node is down", .browse, "its node rabbit@mq-1 is down") { monitor in
         monitor.nodes.value?[0].running = false
     },
