@@ -37,7 +37,9 @@ def test_a_tenant_is_told_of_health_and_of_the_stuck_consumer_of_another_user(ra
 
 
 @on_4_3
-def test_a_monitoring_user_with_one_vhost_gets_unknown_for_the_whole_broker(binary, rabbitmq, new_place, release):
+def test_a_monitoring_user_with_one_vhost_gets_unknown_for_the_whole_broker(binary, new_rabbitmq, new_place, release):
+    # On the shared broker, this user would see the unroutable messages of other tests, and get a warning.
+    rabbitmq = new_rabbitmq(release).start()
     place = new_place(rabbitmq)
     place.log_in_as_operator()
     done = run(binary, "check", rabbitmq.url(), "--for", 1, "--format", "nagios", env=place.environment)
@@ -70,7 +72,8 @@ def test_a_stopped_vhost_is_critical_also_under_another_product_name(new_rabbitm
 
 @on_4_3
 def test_cached_lists_neither_blame_a_working_consumer_nor_hide_a_stuck_one(new_rabbitmq, new_place, release):
-    place = new_place(new_rabbitmq(release, "--config=management.db_cache_multiplier = 500000").start())
+    # A fast machine collects the channels in 0.1 ms. That time, multiplied, must be well above the check's 60 s.
+    place = new_place(new_rabbitmq(release, "--config=management.db_cache_multiplier = 10000000").start())
     place.configure(patience=20)
     hold_messages(place)
     place.declare("mail", "classic")
