@@ -304,3 +304,22 @@ private func seam() {
     history.prepend(KeptCounters(figures: figures), at: 1.9)
     #expect(history.span > 30 && history.map(\.total).notFallenFor == history.span)
 }
+
+/// The times at which a check of 16 s reads a list: on time, as seen on a busy RabbitMQ 4.3.6, and otherwise late.
+private let readingTimes: [[Seconds]] = [
+    [0, 5, 10, 15], [0.08, 5.03, 10.09, 15.07], [0, 5.1, 10, 15], [0, 6, 11, 15], [1, 5, 10, 16],
+]
+
+@Test("four readings tell a steady rise from a burst, also if some of them are late", arguments: readingTimes)
+private func lateReadings(times: [Seconds]) {
+    func timeline(_ values: Int...) -> Timeline<Int> {
+        zip(values, times).reduce(into: Timeline()) { $0.append($1.0, at: $1.1) }
+    }
+    let steady = timeline(100, 200, 300, 400)
+    #expect(steady.rises(over: steady.span))
+    #expect(steady.growth(over: steady.span) == 300)
+    for burst in [timeline(100, 100, 300, 400), timeline(100, 200, 200, 400), timeline(100, 200, 400, 400)] {
+        #expect(!burst.rises(over: burst.span))
+        #expect(burst.growth(over: burst.span) == nil)
+    }
+}

@@ -79,10 +79,23 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     }
 
     /// The values in each third of the last `window` seconds, oldest first; empty if the timeline is shorter than the
-    /// window.
+    /// window. Each third begins with the value with which the one before it ends.
     func valuesByThird(over window: Seconds) -> [[Value]] {
-        guard span >= window else { return [] }
-        return [3.0, 2, 1].map { thirdsAgo in values(from: window * thirdsAgo / 3, to: window * (thirdsAgo - 1) / 3) }
+        guard span >= window, !rows.isEmpty else { return [] }
+        let first = rows.lastIndex { $0.time <= end - window } ?? 0
+        // A third is often a whole number of polling intervals, so a reading falls just before or just after each
+        // boundary. With the nearest one, a delay of a few milliseconds cannot leave a third without a reading.
+        let boundaries = [
+            first, index(nearest: end - window * 2 / 3), index(nearest: end - window / 3), rows.count - 1,
+        ]
+        return zip(boundaries, boundaries.dropFirst()).map { rows[$0...$1].map(\.value) }
+    }
+
+    /// The row that was seen closest to `time`. The timeline must not be empty.
+    private func index(nearest time: Seconds) -> Int {
+        let before = rows.lastIndex { $0.time <= time } ?? 0
+        guard before + 1 < rows.count else { return before }
+        return rows[before + 1].time - time < time - rows[before].until ? before + 1 : before
     }
 
     /// For how long a condition has held without a break; 0 if it does not hold now.
@@ -152,8 +165,7 @@ extension Timeline<Int> {
     /// window.
     func thirds(over window: Seconds) -> [Int]? {
         guard span >= window, window > 0 else { return nil }
-        let boundaryValues = [window, window * 2 / 3, window / 3, 0].map { value(ago: $0) ?? 0 }
-        return zip(boundaryValues, boundaryValues.dropFirst()).map { earlier, later in later - earlier }
+        return valuesByThird(over: window).map { ($0.last ?? 0) - ($0.first ?? 0) }
     }
 
     /// Whether the value has risen in each third of the last `window` seconds. A single jump, such as from a purge or
@@ -167,10 +179,8 @@ extension Timeline<Int> {
         let totalGrowth = change(over: window)
         func isSignificant(_ rise: Int) -> Bool { rise * Self.growthParts > totalGrowth }
         let growsThroughout = changeByThird.allSatisfy { rise in isSignificant(rise) && rise > 0 }
-        // The bounds of `values(from:to:)` are in seconds before the end.
-        guard growsThroughout,
-            let peakOfFirstThird = values(from: window, to: window * 2 / 3).max(),
-            let troughOfLastThird = values(from: window / 3).min()
+        let levels = valuesByThird(over: window)
+        guard growsThroughout, let peakOfFirstThird = levels.first?.max(), let troughOfLastThird = levels.last?.min()
         else { return nil }
         return troughOfLastThird > peakOfFirstThird ? totalGrowth : nil
     }
