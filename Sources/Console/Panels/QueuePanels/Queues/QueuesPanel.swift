@@ -38,8 +38,9 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
 
     /// Says for how long the listed queues have had no traffic; nil unless they are all unused.
     package static func unusedNote(_ list: ObjectList) -> String? {
-        let quietTimes = list.rows.compactMap { $0.queueRow?.unusedFor }
-        guard quietTimes.count == list.rows.count, let shortest = quietTimes.min() else { return nil }
+        // This runs for every frame, so it stops at the first queue that is in use.
+        guard list.rows.allSatisfy({ $0.queueRow?.unusedFor != nil }) else { return nil }
+        guard let shortest = list.rows.lazy.compactMap(\.queueRow?.unusedFor).min() else { return nil }
         return "no traffic in the \(Figures.wholeAge(shortest)) that Warren can see"
     }
 
