@@ -33,6 +33,7 @@ OPERATOR_KEYS = {"max-length", "max-length-bytes", "message-ttl", "delivery-limi
 COUNTED_LOSS = r"(?:A length limit drops|Deletes|rejects dead letters:) (about )?(\d+) message"
 LENGTH = "dropped from the head|new messages are refused"
 RETENTION = "oldest segments"
+OVERDUE_SEGMENTS = "already beyond a stream's retention"
 # The sentences that name a condition which each step can bring about.
 CONDITIONS = {
     "change": RETENTION,
@@ -211,6 +212,10 @@ class Run:
             assert abs(excess["change"] - predicted) <= tolerance, f"the change deleted {excess['change']}"
         seen = {"counted loss"} if predicted else set()
         explained = excess["change"] if counted else 0
+        # A stream's size is checked whenever a segment begins, so no more than one segment is overdue.
+        if OVERDUE_SEGMENTS in self.prediction and 0 < excess["change"] <= MESSAGES_PER_SEGMENT:
+            seen.add("overdue segment")
+            explained = excess["change"]
         for step, condition in CONDITIONS.items():
             if step == "publish" and self.differs_by_overshoot(excess[step] - explained):
                 explained = excess[step]

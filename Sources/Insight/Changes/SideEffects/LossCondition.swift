@@ -48,6 +48,9 @@ package struct LossCondition: Hashable, Comparable, Sendable {
         ![.dropsRejected, .dropsAfterFailures, .deadLettersAfterMilliseconds].contains(kind)
     }
 
+    /// Whether it is the size or age limit of a stream.
+    var isRetention: Bool { [.retainsBytes, .retainsMilliseconds].contains(kind) }
+
     /// Whether a queue with this condition already gives up every message that `other` would cost.
     func covers(_ other: LossCondition) -> Bool {
         let isWorseFate = kind == .dropsAfterMilliseconds && other.kind == .deadLettersAfterMilliseconds

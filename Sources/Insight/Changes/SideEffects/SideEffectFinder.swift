@@ -373,6 +373,7 @@ struct SideEffectFinder {
         var newDeadLetterSources: [QueueID] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
+            if queue.type == .stream { warnOfOverdueSegments(of: queue, before: before, after: after, on: broker) }
             let old = before.choice(for: queue)
             let new = after.choice(for: queue)
             guard old.definition != new.definition else { continue }
@@ -399,6 +400,21 @@ struct SideEffectFinder {
             // Add zero messages, to record only how many of the existing ones the new limit pushes out.
             if let queue = try topology.queueWithStatistics(id) { try add(0, to: queue, rules, isExact: true) }
         }
+    }
+
+    /// Warns if a stream's policies change, and its size or age limit stays. An idle stream can exceed such a limit, and
+    /// any change of its policies can make RabbitMQ apply it.
+    private mutating func warnOfOverdueSegments(
+        of stream: QueueInfo, before: PolicyIndex, after: PolicyIndex, on broker: EndpointCapabilities
+    ) {
+        func limits(under policies: PolicyIndex) -> Set<LossCondition> {
+            let settings = policies.choice(for: stream).definition
+            let rules = QueueRules(type: .stream, arguments: stream.arguments, policy: settings, on: broker.traits)
+            return Set(LossCondition.all(of: rules, keepsDeadLetters: false).filter(\.isRetention))
+        }
+        guard before.policies(of: stream) != after.policies(of: stream) else { return }
+        let keepsLimit = !limits(under: before).isDisjoint(with: limits(under: after))
+        if keepsLimit { warn(.retentionAppliedAgain, of: stream.name) }
     }
 
     /// Warns about the exchanges whose policy sets an alternate exchange or federation, and would no longer apply.

@@ -139,6 +139,8 @@ extension SideEffects.Warning {
         case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."
         case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
         case .newLoss(let condition): condition.sentence(about: names)
+        case .retentionAppliedAgain:
+            "Segments that are already beyond a stream's retention may be discarded now instead of later: \(names)."
         case .atLeastOnceEnds:
             "At-least-once dead-lettering ends in \(names). Waiting dead letters may be deleted, and new ones are lost if their target does not take them."
         case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."

@@ -37,6 +37,7 @@ package struct SideEffects: Hashable, Sendable {
         case partition(superStream: String)
         case deadLettersLost, alternateLost
         case newLoss(LossCondition)
+        case retentionAppliedAgain
         case atLeastOnceEnds
         case mirrorsEnd
         case appliesToQuorumQueues

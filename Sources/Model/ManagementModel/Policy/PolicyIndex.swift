@@ -93,6 +93,11 @@ package final class PolicyIndex {
         return (policy, definition(of: queue, whosePolicyIs: policy))
     }
 
+    /// The policy and the operator policy that match a queue, as far as there are any.
+    package func policies(of queue: QueueInfo) -> [PolicyInfo] {
+        [false, true].compactMap { matching(queue.id, PolicySubject(queueType: queue.type), isOperator: $0) }
+    }
+
     /// The alternate exchange from the exchange's arguments, or else from its policy.
     package func alternate(of exchange: ExchangeInfo) -> String? {
         exchange.alternateExchange ?? definition(exchange.policy, in: exchange.vhost)["alternate-exchange"]?.stringValue

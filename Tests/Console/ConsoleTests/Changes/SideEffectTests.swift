@@ -208,6 +208,27 @@ struct SideEffectTests {
         #expect(try await broker.predicts(.setPolicy(policy(["max-length-bytes": 2_000_000]))).isEmpty)
     }
 
+    /// Measured on 4.3.6: an idle stream stayed one segment above its size limit, and discarded that segment when any key of
+    /// its policy changed, even one that streams ignore.
+    @Test("any change of a stream's policies may apply a retention limit that stays as it is")
+    func unchangedStreamRetention() async throws {
+        let jobs = queue("jobs", ready: 200) { $0.type = .stream }
+        let limit: [String: JSONValue] = ["max-length-bytes": 20_000]
+        let broker = Broker(queueList: [jobs], policyList: [policy(limit.merging(["max-age": "1h"]) { $1 })])
+        let warning =
+            "Segments that are already beyond a stream's retention may be discarded now instead of later: jobs."
+        #expect(try await broker.predicts(.setPolicy(policy(limit))) == warning)
+
+        var sameLimit = policy(limit)
+        sameLimit.isOperator = true
+        #expect(try await broker.predicts(.setPolicy(sameLimit)) == warning)
+
+        var forOthers = sameLimit
+        forOthers.pattern = "^other"
+        #expect(try await broker.predicts(.setPolicy(forOthers)).isEmpty)
+        #expect(try await broker.predicts(.clearPolicy(id("cap"), isOperator: false)).isEmpty)
+    }
+
     /// Measured on 4.3.6: findings/delayed-messages-push-out-ready-ones.sh.
     @Test("delayed messages count towards a new length limit")
     func delayedMessages() async throws {
