@@ -21,6 +21,8 @@ FREE_PORTS = ["--amqp-port", "0", "--http-port", "0"]
 # Each start of a node fills a journal segment with zeros, which is 32 MiB by default.
 SEGMENT_KIB = 1024
 SMALL_SEGMENTS = ["--segment-size", SEGMENT_KIB]
+# The sockets that hold the ports of `free_port`.
+RESERVED_PORTS = []
 
 
 def installed_packages(requirements, name):
@@ -51,8 +53,13 @@ def eventually(condition, what, seconds=PATIENCE):
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+    """A port that refuses connections until a server with SO_REUSEADDR listens there. The system gives it to no other socket
+    while this program runs."""
+    reservation = socket.socket()
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind(("127.0.0.1", 0))
+    RESERVED_PORTS.append(reservation)
+    return reservation.getsockname()[1]
 
 
 def tethered(command, environment={}):
