@@ -109,8 +109,7 @@ struct DefinitionsCommand: Subcommand {
         }
 
         /// Prints the warnings about an import, and sends it if `--yes` was given.
-        private func send(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws -> MutationResult
-        {
+        private func send(_ comparison: DefinitionsComparison, by changes: ShellChanges) async throws -> OrderResult {
             let order = ChangeOrder.importDefinitions(comparison, isFiltered: false)
             if let warning = comparison.loginWarning { Main.warn(warning) }
             for sentence in try await changes.plan([order]).flatMap(\.radius.effects.sentences) { Main.warn(sentence) }

@@ -83,7 +83,7 @@ struct QueuesCommand: Subcommand {
                 "warren queues declare localhost orders --type quorum --dead-letter-queue": "orders and orders.dlq"
             ], unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
-        @Argument(help: Change.wordsHelp) var words: [String] = []
+        @Argument(help: ChangeOptions.wordsHelp) var words: [String] = []
         @Option(help: "classic, quorum or stream; by default that of the vhost.") var type: String?
         @Flag(help: "Also declare QUEUE.dlq, for rejected and expired messages.") var deadLetterQueue = false
         @Option(help: ArgumentHelp("Refuse new messages at this length.", valueName: "number")) var maxLength: Int?
@@ -96,7 +96,7 @@ struct QueuesCommand: Subcommand {
             help: ArgumentHelp("Any other argument, such as x-expires=60000. Can be repeated.", valueName: "name=value")
         )
         var arguments: [String] = []
-        @OptionGroup var change: Change
+        @OptionGroup var change: ChangeOptions
         @OptionGroup var logging: LogOptions
 
         func run() async throws {
@@ -151,9 +151,9 @@ struct QueuesCommand: Subcommand {
                 "warren queues purge --context test orders --unlock test --yes": "purge without a question",
             ], unusedOptions: [HelpPage.metrics])
 
-        @Argument(help: Change.wordsHelp) var words: [String] = []
+        @Argument(help: ChangeOptions.wordsHelp) var words: [String] = []
         @Flag(help: "Save the messages to a file first. The console's U key restores them.") var keepCopy = false
-        @OptionGroup var change: Change
+        @OptionGroup var change: ChangeOptions
         @OptionGroup var logging: LogOptions
 
         func run() async throws {
@@ -172,7 +172,7 @@ struct QueuesCommand: Subcommand {
     }
 
     /// The options and the logic that the `declare` and `purge` subcommands share.
-    struct Change: ParsableArguments {
+    struct ChangeOptions: ParsableArguments {
         typealias Orders = ([QueueID], RemoteEndpoint, RemoteTarget) async throws -> [ChangeOrder]
 
         static let wordsHelp = ArgumentHelp(

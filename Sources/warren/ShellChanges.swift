@@ -82,7 +82,7 @@ struct ShellChanges: Sendable {
     }
 
     /// Carries out one order, and leaves its result to the caller.
-    func carryOut(_ order: ChangeOrder) async -> Result<MutationResult, EndpointError> {
+    func carryOut(_ order: ChangeOrder) async -> Result<OrderResult, EndpointError> {
         // SIGXFSZ would kill the process when a file exceeds the size limit. If it is ignored, the write fails instead,
         // as on a full disk.
         signal(SIGXFSZ, SIG_IGN)
@@ -110,7 +110,7 @@ struct ShellChanges: Sendable {
     }
 
     /// Prints a result, and throws unless the order has achieved its aim.
-    private func report(_ result: Result<MutationResult, EndpointError>, of order: ChangeOrder) throws(Failure) {
+    private func report(_ result: Result<OrderResult, EndpointError>, of order: ChangeOrder) throws(Failure) {
         let report = ChangeReport(order, result)
         let unfinished = "stopped at: \(order.title)"
         switch result {

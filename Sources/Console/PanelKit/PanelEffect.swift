@@ -22,12 +22,12 @@ package enum PanelEffect: Sendable {
     // MARK: Changes of the broker
 
     /// Asks for confirmation, and then sends the change.
-    case confirm(Mutation)
+    case confirm(ConsoleOrder)
     case confirmAll(BulkDialog)
     /// Sends a change without asking for confirmation.
-    case send(Mutation)
+    case send(ConsoleOrder)
     /// Stops a long-running change, such as a drill, and lets it clean up.
-    case stop(Mutation.Job)
+    case stop(ConsoleOrder.Job)
 
     // MARK: Going elsewhere
 

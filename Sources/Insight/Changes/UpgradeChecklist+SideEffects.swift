@@ -10,10 +10,10 @@ extension UpgradeChecklist {
     package func withSideEffects(at endpoint: any Inspecting) async throws(EndpointError) -> UpgradeChecklist {
         var checklist = self
         var reader = SideEffectReader(endpoint: endpoint)
-        var safeChangesByVhost: [ExactName: [Change]] = [:]
+        var safeChangesByVhost: [ExactName: [BrokerOperation]] = [:]
         for (index, item) in items.enumerated() {
             guard case .replacePolicy(let policy) = item.fix else { continue }
-            let change: Change =
+            let change: BrokerOperation =
                 policy.definition.isEmpty ? .clearPolicy(policy.id, isOperator: policy.isOperator) : .setPolicy(policy)
             var effects = try await reader.effects(of: [change])
             if !effects.mayDestroyMessages, let earlierChanges = safeChangesByVhost[policy.vhost.exact] {

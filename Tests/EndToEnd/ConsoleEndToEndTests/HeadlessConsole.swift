@@ -124,20 +124,20 @@ final class HeadlessConsole {
     private func handle(_ event: ConsoleEvent) async {
         for effect in state.update(event, at: client.now) {
             switch effect {
-            case .reread(let ticket, let mutation):
-                let reading = await mutation.order.readConsequences(endpoint)
+            case .reread(let ticket, let consoleOrder):
+                let reading = await consoleOrder.order.readConsequences(endpoint)
                 if case .failure(let error) = reading { failedReading = error }
                 await handle(.reread(ticket, reading))
-            case .perform(let mutation) where mutation.words.verb == "read":
+            case .perform(let consoleOrder) where consoleOrder.words.verb == "read":
                 // It lasts until a later key puts the messages back.
                 Task { [services, news] in
-                    let result = await mutation.order.run(services)
-                    news.events.withLock { $0.append(.performed(mutation, result)) }
+                    let result = await consoleOrder.order.run(services)
+                    news.events.withLock { $0.append(.performed(consoleOrder, result)) }
                 }
-            case .perform(let mutation):
-                await handle(.performed(mutation, await mutation.order.run(services)))
-            case .verify(let mutation):
-                await handle(.verified(mutation, isDone: await mutation.order.isDone(at: endpoint)))
+            case .perform(let consoleOrder):
+                await handle(.performed(consoleOrder, await consoleOrder.order.run(services)))
+            case .verify(let consoleOrder):
+                await handle(.verified(consoleOrder, isDone: await consoleOrder.order.isDone(at: endpoint)))
             case .request(let request): request.base.send(services)
             case .monitor(let command): client.send(command)
             default: break

@@ -259,7 +259,7 @@ private struct Walk {
 
     /// The next key for several changes: types their number if it is required, then presses the button.
     private static func next(in bulk: BulkDialog) -> Key {
-        let number = Array("\(bulk.mutations.count)")
+        let number = Array("\(bulk.consoleOrders.count)")
         if bulk.focus == .field, !bulk.canConfirm { return .character(number[bulk.field.text.count]) }
         return bulk.focus == .confirm && bulk.canConfirm ? .enter : .tab
     }

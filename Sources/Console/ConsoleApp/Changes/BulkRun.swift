@@ -10,9 +10,9 @@ struct BulkRun: Sendable {
     let total: Int
     /// The undo that the run carries out; nil if it is not an undo.
     let undo: Undo?
-    var waiting: ArraySlice<Mutation>
+    var waiting: ArraySlice<ConsoleOrder>
     /// The change that was sent last. Results of other changes do not belong to this run.
-    var sent: Mutation?
+    var sent: ConsoleOrder?
     /// The number of changes that have ended, including those that failed.
     var done = 0
     /// The number of messages that the changes have deleted.
@@ -31,15 +31,15 @@ struct BulkRun: Sendable {
     /// One warning for each converted queue whose messages may have been affected by the conversion.
     private var caveats: [String] = []
 
-    init(_ mutations: [Mutation], verb: String, undo: Undo?) {
+    init(_ consoleOrders: [ConsoleOrder], verb: String, undo: Undo?) {
         self.verb = verb
         self.undo = undo
-        total = mutations.count
-        waiting = mutations[...]
+        total = consoleOrders.count
+        waiting = consoleOrders[...]
     }
 
     /// Records the result of one change.
-    mutating func record(_ result: Result<MutationResult, EndpointError>) {
+    mutating func record(_ result: Result<OrderResult, EndpointError>) {
         done += 1
         switch result {
         case .success(.removed(let count)): removed &+= count

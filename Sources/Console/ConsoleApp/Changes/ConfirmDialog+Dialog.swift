@@ -14,7 +14,7 @@ extension ConfirmDialog: ConsoleDialog {
         if let index = copyOption, isButtonFocused { hints.append(("space", options[index].label)) }
         return hints + (isConfirmedByY ? [("y", "confirm")] : [])
     }
-    package var resources: Set<Resource> { mutation.resources }
+    package var resources: Set<Resource> { consoleOrder.resources }
     package var preparesChange: Bool { true }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
@@ -23,13 +23,13 @@ extension ConfirmDialog: ConsoleDialog {
         case .stays: state.dialog = next
         case .cancelled:
             state.closeDialog()
-            state.status = .note("\(mutation.words.verb) \(mutation.words.title): cancelled")
-            state.reopenForm(of: mutation)
+            state.status = .note("\(consoleOrder.words.verb) \(consoleOrder.words.title): cancelled")
+            state.reopenForm(of: consoleOrder)
         case .confirmed:
             // If the broker refuses the change, the form that led here opens again.
-            if state.sentForm?.mutation == mutation { state.sentForm?.isAwaited = true }
-            let confirmedMutation = self.confirmed
-            return state.send(confirmedMutation)
+            if state.sentForm?.consoleOrder == consoleOrder { state.sentForm?.isAwaited = true }
+            let confirmedOrder = self.confirmed
+            return state.send(confirmedOrder)
         }
         return []
     }
@@ -45,7 +45,7 @@ extension ConfirmDialog: ConsoleDialog {
 
     /// The dialog's title, with the number of messages that would be deleted.
     private var question: String {
-        let words = mutation.words
+        let words = consoleOrder.words
         var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
         if case .known(let radius) = lookup, let lostCount = radius.lostMessages, lostCount > 0 {
             title += " \(Figures.messages(lostCount)) will be deleted"
@@ -55,10 +55,10 @@ extension ConfirmDialog: ConsoleDialog {
 
     /// Names the object, its vhost and its broker.
     private func targetLines(_ state: ConsoleState) -> [DialogLine] {
-        let vhost = mutation.target.vhost
+        let vhost = consoleOrder.target.vhost
         let place = "\(vhost.isEmpty ? "on" : "vhost \(vhost) on") \(state.monitor.endpoint)"
-        let lines: [DialogLine] = [.text(mutation.words.title, .title), .text(place, .dim)]
-        return lines + (mutation.usesAMQP ? state.amqpAddressLines : [])
+        let lines: [DialogLine] = [.text(consoleOrder.words.title, .title), .text(place, .dim)]
+        return lines + (consoleOrder.usesAMQP ? state.amqpAddressLines : [])
     }
 
     /// What the change would do, or why that is not known.
@@ -67,7 +67,7 @@ extension ConfirmDialog: ConsoleDialog {
         case .pending where followsForm:
             DialogLine.wrap(
                 "Checking for side effects. If there are none, the change is made without a question …", .text, width)
-        case .pending: [.text("Refreshing the \(mutation.words.noun) …", .text)]
+        case .pending: [.text("Refreshing the \(consoleOrder.words.noun) …", .text)]
         case .failed(let error): DialogLine.wrap(error.message, .critical, width, limit: 4)
         case .known(let radius): radius.phrases(at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
         }
@@ -77,7 +77,7 @@ extension ConfirmDialog: ConsoleDialog {
     private func typedNameLines(width: Int) -> [DialogLine] {
         let isNameRequired = focusOrder.contains(.name)
         guard isNameRequired else { return [] }
-        let words = mutation.words
+        let words = consoleOrder.words
         let request =
             switch typingReason {
             case .always?: "Type"
@@ -85,8 +85,8 @@ extension ConfirmDialog: ConsoleDialog {
             case .unknown?, nil: "No message count yet: type"
             }
         // Spell out the name only if it is not obvious from the title above.
-        let isNameObvious = mutation.target.name == words.title || words.isAboutQueue
-        let whatToType = isNameObvious ? "the \(words.noun)'s name" : mutation.target.name
+        let isNameObvious = consoleOrder.target.name == words.title || words.isAboutQueue
+        let whatToType = isNameObvious ? "the \(words.noun)'s name" : consoleOrder.target.name
         var lines = [.empty] + DialogLine.wrap("\(request) \(whatToType) to confirm.", .warning, width)
         lines.append(.field("name", typedName, isFocused: focus == .name))
         if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
@@ -102,7 +102,7 @@ extension ConfirmDialog: ConsoleDialog {
     }
 
     private var buttonLine: DialogLine {
-        let words = mutation.words
+        let words = consoleOrder.words
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
         let hasConfirmButton = focusOrder.contains(.confirm)
         if hasConfirmButton {

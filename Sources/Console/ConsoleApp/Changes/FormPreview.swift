@@ -6,7 +6,7 @@ import WarrenPanelKit
 
 /// The consequences of submitting the open form. They are read from the broker while the user fills the form in.
 struct FormPreview: Sendable {
-    let mutation: Mutation
+    let consoleOrder: ConsoleOrder
     let ticket: Ticket
     var lookup = ConfirmDialog.Lookup.pending
 }
@@ -14,9 +14,9 @@ struct FormPreview: Sendable {
 extension Form {
     /// The change that the form would send with its current values; nil if the values are invalid or the change has no
     /// preview.
-    fileprivate var previewed: Mutation? {
-        guard case .change(let mutation)? = try? make(fields), mutation.hasPreview else { return nil }
-        return mutation
+    fileprivate var previewed: ConsoleOrder? {
+        guard case .change(let consoleOrder)? = try? make(fields), consoleOrder.hasPreview else { return nil }
+        return consoleOrder
     }
 }
 
@@ -27,20 +27,22 @@ extension ConsoleState {
             formPreview = nil
             return []
         }
-        guard let mutation = form.previewed, formPreview?.mutation != mutation else { return [] }
+        guard let consoleOrder = form.previewed, formPreview?.consoleOrder != consoleOrder else { return [] }
         let hasJustOpened = form.openedAt == now
         let hasUserPaused = now - inputAt >= Self.restTime
         guard hasJustOpened || hasUserPaused else { return [] }
         let ticket = nextTicket()
-        formPreview = FormPreview(mutation: mutation, ticket: ticket)
-        return [.reread(ticket, mutation)]
+        formPreview = FormPreview(consoleOrder: consoleOrder, ticket: ticket)
+        return [.reread(ticket, consoleOrder)]
     }
 
     /// Whether the confirmation dialog can be skipped, because the form has already shown the change's consequences for
     /// long enough to read them. If the change may delete messages, the user must also have pressed Enter on the submit
     /// button rather than in a field.
-    func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
-        guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
+    func hasPreviewed(_ consoleOrder: ConsoleOrder, in form: Form) -> Bool {
+        guard formPreview?.consoleOrder == consoleOrder, case .known(let radius)? = formPreview?.lookup else {
+            return false
+        }
         let age = now - radius.readAt
         let isCurrent = age <= BlastRadius.maxAge
         guard !radius.needsTypedName, isCurrent else { return false }
@@ -57,8 +59,8 @@ extension ConsoleState {
     /// The lines above the fields of a form: its summary, followed by what submitting it would do.
     func previewLines(of form: Form, width: Int) -> [DialogLine] {
         var phrases: [Phrase] = form.summary.map { ($0, .text) }
-        if let mutation = form.previewed {
-            let lookup = formPreview?.mutation == mutation ? formPreview?.lookup : nil
+        if let consoleOrder = form.previewed {
+            let lookup = formPreview?.consoleOrder == consoleOrder ? formPreview?.lookup : nil
             switch lookup {
             // Drop the first phrase, because it repeats the form's summary.
             case .known(let radius): phrases += radius.phrases(at: now).dropFirst()

@@ -16,13 +16,13 @@ extension StatusMessage {
         return StatusMessage(outcome: .failed, text: descriptions.joined(separator: "; "))
     }
 
-    static func pending(_ mutation: Mutation) -> StatusMessage {
-        StatusMessage(outcome: .pending, text: "\(mutation.words.inProgress) \(mutation.words.title) …")
+    static func pending(_ consoleOrder: ConsoleOrder) -> StatusMessage {
+        StatusMessage(outcome: .pending, text: "\(consoleOrder.words.inProgress) \(consoleOrder.words.title) …")
     }
 
     /// The message after a change has ended. It says "accepted" unless the broker reported more.
-    static func finished(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> StatusMessage {
-        let report = ChangeReport(mutation.order, result)
+    static func finished(_ consoleOrder: ConsoleOrder, _ result: Result<OrderResult, EndpointError>) -> StatusMessage {
+        let report = ChangeReport(consoleOrder.order, result)
         let outcome: Outcome =
             switch report.rating {
             case .success: .accepted

@@ -14,21 +14,21 @@ struct UnknownResult: Sendable {
     /// 60 s.
     static let patience: Duration = .seconds(90)
 
-    let mutation: Mutation
+    let consoleOrder: ConsoleOrder
     let since: Duration
     /// When to check next whether the change was applied. Nil while a check is in flight, and if the change leaves
-    /// nothing on the broker that could be checked (``Mutation/evidence``).
+    /// nothing on the broker that could be checked (``ConsoleOrder/evidence``).
     var nextCheck: Duration?
     /// The time since which every check has found that the change was not applied.
     var absentSince: Duration?
 
-    init(_ mutation: Mutation, at now: Duration) {
-        self.mutation = mutation
+    init(_ consoleOrder: ConsoleOrder, at now: Duration) {
+        self.consoleOrder = consoleOrder
         since = now
-        nextCheck = mutation.evidence == nil ? nil : now
+        nextCheck = consoleOrder.evidence == nil ? nil : now
     }
 
-    var title: String { "\(mutation.words.verb) \(mutation.words.title)" }
+    var title: String { "\(consoleOrder.words.verb) \(consoleOrder.words.title)" }
 
     /// Schedules the next check, and keeps track of how long the change has been missing without interruption.
     fileprivate mutating func recordCheck(isAbsent: Bool, at now: Duration) {
@@ -56,11 +56,12 @@ extension ConsoleState {
     }
 
     /// Starts tracking a change if its error leaves it unknown whether the broker has applied it.
-    mutating func trackIfResultUnknown(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
+    mutating func trackIfResultUnknown(_ consoleOrder: ConsoleOrder, after result: Result<OrderResult, EndpointError>) {
         // Long-running changes (jobs), such as moves, are excluded because they report their own result.
-        guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil
+        guard case .failure(let error) = result, error.leavesResultUnknown, !consoleOrder.onlyReads,
+            consoleOrder.job == nil
         else { return }
-        unknownResults.append(UnknownResult(mutation, at: now))
+        unknownResults.append(UnknownResult(consoleOrder, at: now))
     }
 
     /// Starts the checks that are due. None is started while the cluster lacks a majority, because a change that is
@@ -73,7 +74,7 @@ extension ConsoleState {
             if lacksMajority { unknownResults[index].absentSince = nil }
             guard !lacksMajority, let due = unknownResults[index].nextCheck, due <= now else { continue }
             unknownResults[index].nextCheck = nil
-            effects.append(.verify(unknownResults[index].mutation))
+            effects.append(.verify(unknownResults[index].consoleOrder))
         }
         return effects
     }
@@ -81,8 +82,8 @@ extension ConsoleState {
     /// Records whether a check found the change applied; `isDone` is nil if the check was inconclusive. Once the change
     /// is seen, or has been missing for ``UnknownResult/patience``, the console reports the result and stops tracking
     /// it.
-    mutating func recordVerification(of mutation: Mutation, isDone: Bool?) -> [Effect] {
-        guard let index = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
+    mutating func recordVerification(of consoleOrder: ConsoleOrder, isDone: Bool?) -> [Effect] {
+        guard let index = unknownResults.firstIndex(where: { $0.consoleOrder == consoleOrder }) else { return [] }
         var result = unknownResults[index]
         // A missing change counts as absent only if current data shows a majority. Otherwise it may still be applied.
         let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
@@ -91,7 +92,7 @@ extension ConsoleState {
         if isDone == true {
             let age = Figures.age(now - result.since)
             status = StatusMessage(outcome: .accepted, text: "\(result.title): applied, confirmed after \(age)")
-            followUpOnSuccess(of: mutation)
+            followUpOnSuccess(of: consoleOrder)
         } else if let absentSince = result.absentSince, now - absentSince >= UnknownResult.patience {
             let reason =
                 "still not visible after \(Figures.age(now - absentSince)), although the cluster has a majority"

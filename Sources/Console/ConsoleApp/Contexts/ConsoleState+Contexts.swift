@@ -160,7 +160,7 @@ extension ConsoleState {
     mutating func showStatus(of event: ConsoleEvent, on context: String) {
         var message: StatusMessage
         switch event {
-        case .performed(let mutation, let result): message = .finished(mutation, result)
+        case .performed(let consoleOrder, let result): message = .finished(consoleOrder, result)
         case .trouble(let text): message = StatusMessage(outcome: .failed, text: text)
         default: return
         }

@@ -23,10 +23,10 @@ indirect enum ConsoleEvent: Sendable {
     /// The broker that the user wants to switch to has answered, or could not be opened.
     case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
     /// A change that was sent to the broker has succeeded or failed.
-    case performed(Mutation, Result<MutationResult, EndpointError>)
+    case performed(ConsoleOrder, Result<OrderResult, EndpointError>)
     /// The console has checked whether the broker applied a change that got no reply. `isDone` is nil if the check was
     /// inconclusive.
-    case verified(Mutation, isDone: Bool?)
+    case verified(ConsoleOrder, isDone: Bool?)
     /// A panel's request or a running change has reported progress or a result, as effects for the console to apply.
     case news([PanelEffect])
     /// The action log has moves that did not finish because an earlier console process was killed.

@@ -91,11 +91,11 @@ final class ConsoleLoop {
 
     /// Once the user has quit, keeps a finished change's warnings about messages at risk, to print them afterwards.
     private func collectUnseenWarnings(of event: ConsoleEvent) {
-        guard case .performed(let mutation, .success(let result)) = event else { return }
+        guard case .performed(let consoleOrder, .success(let result)) = event else { return }
         let hasUserQuit = unseenWarnings != nil
         guard hasUserQuit else { return }
         unseenWarnings? += result.atRisk.map { risk in
-            "\(mutation.words.verb) \(mutation.words.title): \(risk.clause)"
+            "\(consoleOrder.words.verb) \(consoleOrder.words.title): \(risk.clause)"
         }
     }
 

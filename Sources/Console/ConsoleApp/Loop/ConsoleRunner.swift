@@ -99,7 +99,7 @@ struct Session {
     /// The context to which the state has asked to switch.
     var wantedContext: String?
     /// The tasks of the long-running changes, such as moves. Cancelling a task stops its change gracefully.
-    var jobs: [Mutation.Job: Task<Void, Never>] = [:]
+    var jobs: [ConsoleOrder.Job: Task<Void, Never>] = [:]
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
     var hasQuit = false
@@ -135,10 +135,10 @@ struct Session {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
         // Report a completed purge that kept a copy. It moved the messages to a file, so its result is `.moved`.
-        if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
-            mutation.kind == .purge
+        if case .performed(let consoleOrder, .success(.moved(let tally, _))) = event, tally.isComplete,
+            consoleOrder.kind == .purge
         {
-            broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
+            broker.onPurgeWithCopy?(consoleOrder.target.vhost, consoleOrder.target.name)
         }
         if case .contextOpened(_, .success(let other)) = event { lastOpenedBroker = other }
     }
@@ -168,12 +168,13 @@ struct Session {
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
         case .monitor(let command): client.send(command)
-        case .reread(let ticket, let mutation): plan(mutation.order, ticket, by: executor(for: mutation, state))
-        case .perform(let mutation):
+        case .reread(let ticket, let consoleOrder):
+            plan(consoleOrder.order, ticket, by: executor(for: consoleOrder, state))
+        case .perform(let consoleOrder):
             pendingChanges += 1
-            let task = perform(mutation, state)
-            if let job = mutation.job { jobs[job] = task }
-        case .verify(let mutation): verify(mutation)
+            let task = perform(consoleOrder, state)
+            if let job = consoleOrder.job { jobs[job] = task }
+        case .verify(let consoleOrder): verify(consoleOrder)
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
         case .edit(let text, let isJSON): runEditor(on: text, isJSON: isJSON, &state)
@@ -186,10 +187,10 @@ struct Session {
     }
 
     /// Asks the broker whether a change with an unknown result was applied, and posts the answer.
-    private func verify(_ mutation: Mutation) {
+    private func verify(_ consoleOrder: ConsoleOrder) {
         let endpoint = client.endpoint
         let mailbox = mailbox
-        Task { mailbox.post(.verified(mutation, isDone: await mutation.order.isDone(at: endpoint))) }
+        Task { mailbox.post(.verified(consoleOrder, isDone: await consoleOrder.order.isDone(at: endpoint))) }
     }
 
     /// Hands the terminal to the user's editor, and blocks until the editor exits. The terminal may have been resized
@@ -203,7 +204,7 @@ struct Session {
         mailbox.post(.resize(screen.size))
     }
 
-    /// This broker's clients, bundled for a `Mutation` or a `PanelRequest` to use.
+    /// This broker's clients, bundled for a `ConsoleOrder` or a `PanelRequest` to use.
     private var services: BrokerServices {
         var services = BrokerServices(
             endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
@@ -215,10 +216,10 @@ struct Session {
     }
 
     /// An executor that knows what the console knows about the lock and the cluster.
-    private func executor(for mutation: Mutation, _ state: ConsoleState) -> Executor {
+    private func executor(for consoleOrder: ConsoleOrder, _ state: ConsoleState) -> Executor {
         // A run of several changes was allowed as a whole, so it continues if the lock closes meanwhile.
-        let isPartOfRun = state.bulkRun?.sent == mutation
-        let majorityRefusal = state.majorityRefusal(of: mutation.order)
+        let isPartOfRun = state.bulkRun?.sent == consoleOrder
+        let majorityRefusal = state.majorityRefusal(of: consoleOrder.order)
         return Executor(
             services, log: actionLog, lockRefusal: isPartOfRun ? nil : state.writeGuard.refusal(at: state.now),
             majorityRefusal: { _ in majorityRefusal })
@@ -239,21 +240,21 @@ struct Session {
     /// Carries out a change, and posts its result.
     ///
     /// - Returns: The task that makes the change; nil if the endpoint is no longer the one that the screen showed.
-    private func perform(_ mutation: Mutation, _ state: ConsoleState) -> Task<Void, Never>? {
-        let executor = executor(for: mutation, state)
+    private func perform(_ consoleOrder: ConsoleOrder, _ state: ConsoleState) -> Task<Void, Never>? {
+        let executor = executor(for: consoleOrder, state)
         let mailbox = mailbox
         guard executor.clients.endpoint.address == state.monitor.endpoint else {
             let reason = "the console has switched to another endpoint"
-            mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
+            mailbox.post(.performed(consoleOrder, .failure(.notBegun("the change", reason: reason))))
             return nil
         }
-        let onConversion = mutation.kind == .conversion ? broker.onConversion : nil
+        let onConversion = consoleOrder.kind == .conversion ? broker.onConversion : nil
         return Task {
             // The second argument says whether the conversion of the queue is running.
-            onConversion?(mutation.target, true)
-            let outcome = await executor.carryOut(mutation.order)
-            onConversion?(mutation.target, false)
-            mailbox.post(.performed(mutation, outcome.result))
+            onConversion?(consoleOrder.target, true)
+            let outcome = await executor.carryOut(consoleOrder.order)
+            onConversion?(consoleOrder.target, false)
+            mailbox.post(.performed(consoleOrder, outcome.result))
             if let failure = outcome.logFailure {
                 mailbox.post(.trouble("the result of this change was not logged: \(failure)"))
             }

@@ -9,13 +9,13 @@ indirect enum Effect: Hashable, Sendable {
     case monitor(MonitorCommand)
     /// Fetch the current state of the object to be changed, for the confirmation dialog; answer with
     /// ``ConsoleEvent/reread(_:_:)``.
-    case reread(Ticket, Mutation)
+    case reread(Ticket, ConsoleOrder)
     /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
-    case perform(Mutation)
+    case perform(ConsoleOrder)
     /// Check whether a change that got no response took effect; answer with ``ConsoleEvent/verified(_:isDone:)``.
-    case verify(Mutation)
+    case verify(ConsoleOrder)
     /// Cancel a long-running change cleanly. The change then reports ``ConsoleEvent/performed(_:_:)`` as usual.
-    case stop(Mutation.Job)
+    case stop(ConsoleOrder.Job)
     /// Begin the work that a panel asks for; answer with ``ConsoleEvent/news(_:)``.
     case request(AnyRequest)
     /// Copy this text to the terminal's clipboard; answer with ``ConsoleEvent/done(_:)`` or

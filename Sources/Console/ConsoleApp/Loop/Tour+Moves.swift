@@ -195,7 +195,7 @@ extension Tour.Step {
 
     /// Whether the form is valid, and submitting it would send the messages back to their origin.
     private static func sendsToOrigin(_ form: Form) -> Bool {
-        guard case .change(let mutation)? = try? form.make(form.fields) else { return false }
-        return (mutation.request as? MoveOrder)?.target == .origin
+        guard case .change(let consoleOrder)? = try? form.make(form.fields) else { return false }
+        return (consoleOrder.request as? MoveOrder)?.target == .origin
     }
 }

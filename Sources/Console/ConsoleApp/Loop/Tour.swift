@@ -46,15 +46,15 @@ struct Tour: Sendable {
 
     /// Marks a step as done if this successful change completes it. Also remembers the change for
     /// ``awaitsEffect(of:at:)``.
-    mutating func observe(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
+    mutating func observe(_ consoleOrder: ConsoleOrder, _ result: OrderResult, by action: Action?, at now: Duration) {
         lastChange = (action, now)
-        if case .binding(let binding)? = mutation.evidence, binding.sourceID == Self.unbound.exchange {
+        if case .binding(let binding)? = consoleOrder.evidence, binding.sourceID == Self.unbound.exchange {
             done.insert(.bind)
         }
         switch result {
-        case .removed where mutation.target == Self.full: done.insert(.purge)
+        case .removed where consoleOrder.target == Self.full: done.insert(.purge)
         // A purge that keeps a copy reports its messages as moved.
-        case .moved where mutation.target == Self.full && mutation.kind == .purge: done.insert(.purge)
+        case .moved where consoleOrder.target == Self.full && consoleOrder.kind == .purge: done.insert(.purge)
         case .moved(let tally, let order)
         where order.from == Self.deadLetters && order.target == .origin && tally.moved > 0:
             done.insert(.sendBack)

@@ -85,34 +85,35 @@ extension ConsoleState {
     /// Opens the dialog that confirms a change, and requests the current state of the object to be changed. With
     /// `followsForm`, the user has already submitted a form, so the change is sent without asking if it proves
     /// harmless.
-    mutating func confirm(_ mutation: Mutation, followsForm: Bool = false) -> [Effect] {
+    mutating func confirm(_ consoleOrder: ConsoleOrder, followsForm: Bool = false) -> [Effect] {
         let ticket = nextTicket()
-        dialog = ConfirmDialog(mutation, followsForm: followsForm, at: now, ticket: ticket)
-        return [.reread(ticket, mutation)]
+        dialog = ConfirmDialog(consoleOrder, followsForm: followsForm, at: now, ticket: ticket)
+        return [.reread(ticket, consoleOrder)]
     }
 
     /// Sends a change that the user has confirmed. If the console refuses it after all, the result is empty and the
     /// status message says why.
-    mutating func send(_ mutation: Mutation) -> [Effect] {
+    mutating func send(_ consoleOrder: ConsoleOrder) -> [Effect] {
         closeDialog()
-        if let refusal = refusalToSend(mutation) {
+        if let refusal = refusalToSend(consoleOrder) {
             status = .note(refusal)
             return []
         }
-        status = .pending(mutation)
-        return apply(mutation.willStart(self)) + [.perform(mutation)]
+        status = .pending(consoleOrder)
+        return apply(consoleOrder.willStart(self)) + [.perform(consoleOrder)]
     }
 
     /// Why a confirmed change must not be sent after all; nil if it may be sent. While the dialog was open, the broker
     /// may have been locked again or the cluster may have lost its majority.
-    private func refusalToSend(_ mutation: Mutation) -> String? {
-        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? majorityRefusal(of: mutation.order) {
-            return "\(mutation.words.verb): \(refusal)"
+    private func refusalToSend(_ consoleOrder: ConsoleOrder) -> String? {
+        if !consoleOrder.onlyReads, let refusal = writeGuard.refusal(at: now) ?? majorityRefusal(of: consoleOrder.order)
+        {
+            return "\(consoleOrder.words.verb): \(refusal)"
         }
-        if unknownResults.contains(where: { $0.mutation == mutation }) {
-            return "\(mutation.words.verb): the same change was already sent, and its result is unknown"
+        if unknownResults.contains(where: { $0.consoleOrder == consoleOrder }) {
+            return "\(consoleOrder.words.verb): the same change was already sent, and its result is unknown"
         }
-        return mutation.refusal(self)
+        return consoleOrder.refusal(self)
     }
 
     /// Switches to the next longer refresh interval. After the longest comes the shortest.

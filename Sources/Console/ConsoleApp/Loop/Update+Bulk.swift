@@ -26,12 +26,12 @@ extension ConsoleState {
     mutating func requestBulkSideEffects() -> [Effect] {
         guard var question = dialog as? BulkDialog, case .pending = question.lookup else { return [] }
         let isAlreadyRequested = question.ticket != nil
-        guard !isAlreadyRequested, let firstChange = question.mutations.first else { return [] }
+        guard !isAlreadyRequested, let firstChange = question.consoleOrders.first else { return [] }
         let ticket = nextTicket()
         question.ticket = ticket
-        // Merge the changes into one mutation, so that a single request reads all their side effects.
+        // Merge the changes into one order, so that a single request reads all their side effects.
         var combinedChange = firstChange
-        combinedChange.order.changes = question.mutations.flatMap(\.order.changes)
+        combinedChange.order.operations = question.consoleOrders.flatMap(\.order.operations)
         // The broker checks the permissions for each object, and a refusal does not stop the others.
         combinedChange.order.permissions = []
         // The first change's description covers only its own object, so replace it with the details of all the plans.
@@ -45,11 +45,11 @@ extension ConsoleState {
         guard let undo = undoable.last else { return }
         // The selected row stays selected, even if the list is reordered meanwhile.
         list.keepSelection()
-        if let refusal = undo.refusal ?? undo.mutations.compactMap({ $0.refusal(self) }).first {
+        if let refusal = undo.refusal ?? undo.consoleOrders.compactMap({ $0.refusal(self) }).first {
             status = .note("undo: \(refusal)")
             return
         }
-        let steps = BulkDialog.Variant(mutations: undo.mutations) { _ in undo.sentences }
+        let steps = BulkDialog.Variant(consoleOrders: undo.consoleOrders) { _ in undo.sentences }
         openBulkDialog(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 
@@ -57,12 +57,12 @@ extension ConsoleState {
     /// counts that the user saw are too old.
     fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
         let verb = bulk.button.lowercased()
-        let majorityRefusals = bulk.mutations.compactMap { majorityRefusal(of: $0.order) }
+        let majorityRefusals = bulk.consoleOrders.compactMap { majorityRefusal(of: $0.order) }
         if let refusal = writeGuard.refusal(at: now) ?? majorityRefusals.first {
             status = .note("\(bulk.button): \(refusal)")
             return []
         }
-        if let refusal = bulk.mutations.lazy.compactMap({ [self] in $0.refusal(self) }).first {
+        if let refusal = bulk.consoleOrders.lazy.compactMap({ [self] in $0.refusal(self) }).first {
             status = .note(refusal)
             return []
         }
@@ -74,7 +74,7 @@ extension ConsoleState {
         // A user who keeps safety copies may expect the undo key to restore them, but a bulk change cannot be undone.
         // Clear the undo history, so that the key does not revert an older change instead.
         if bulk.keepsCopies { undoable = [] }
-        bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
+        bulkRun = BulkRun(bulk.consoleOrders, verb: verb, undo: bulk.undo)
         return sendNextBulkChange()
     }
 
@@ -148,7 +148,7 @@ extension BulkDialog: ConsoleDialog {
         let sentenceLines = phrases(at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
         let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
         guard let typingReason else { return sentenceLines + objectLines }
-        let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
+        let text = "\(typingReason): type \(consoleOrders.count), the number of queues, to confirm."
         let requestLines = DialogLine.wrap(text, .warning, width, limit: 3)
         // The request goes near the top, where a long plan or a long list of objects cannot push it off the screen.
         if sentenceLines.count > Self.maxLinesAboveRequest { return requestLines + sentenceLines + objectLines }

@@ -11,7 +11,7 @@ extension ConsoleState {
         var form = form
         // It is the same form if, given the rejected values, it would send the same change.
         if let submission = sentForm, let reason = submission.form.refusal,
-            form.sends(submission.mutation, with: submission.form.fields)
+            form.sends(submission.consoleOrder, with: submission.form.fields)
         {
             form.fields = submission.form.fields
             form = form.refused(reason, at: now)
@@ -22,20 +22,21 @@ extension ConsoleState {
 
     /// Sends the change of a submitted form. If the change may have side effects that the form did not preview, it goes
     /// to the confirmation dialog instead, which checks for them and asks the user if there are any.
-    fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
-        let areSideEffectsKnown = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
-        let effects = areSideEffectsKnown ? send(mutation) : confirm(mutation, followsForm: true)
+    fileprivate mutating func submit(_ consoleOrder: ConsoleOrder, of form: Form) -> [Effect] {
+        let areSideEffectsKnown =
+            SideEffects.areRuledOut(for: consoleOrder.operations) || hasPreviewed(consoleOrder, in: form)
+        let effects = areSideEffectsKnown ? send(consoleOrder) : confirm(consoleOrder, followsForm: true)
         // An empty `effects` means that the console itself refused the change, for example because the endpoint is
         // locked again.
         let refusal = effects.isEmpty ? status?.text : nil
         // Keep the form, so that it can be reopened with the typed values if the change is cancelled or refused.
-        sentForm = SentForm(form: form.refused(refusal, at: now), mutation: mutation)
+        sentForm = SentForm(form: form.refused(refusal, at: now), consoleOrder: consoleOrder)
         return effects
     }
 
     /// Reopens a form with what was typed, after the user has cancelled the confirmation that followed it.
-    mutating func reopenForm(of mutation: Mutation) {
-        guard let submission = sentForm, submission.mutation == mutation else { return }
+    mutating func reopenForm(of consoleOrder: ConsoleOrder) {
+        guard let submission = sentForm, submission.consoleOrder == consoleOrder else { return }
         sentForm = nil
         // With a nil reason, `refused` only resets the form for showing it again.
         dialog = submission.form.refused(nil, at: now)
@@ -43,11 +44,11 @@ extension ConsoleState {
 
     /// Handles the result of a form's change. It selects the created object, or reopens the form with the reason for a
     /// refusal.
-    mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
-        guard let submission = sentForm, submission.mutation == mutation else { return }
+    mutating func finishForm(of consoleOrder: ConsoleOrder, _ result: Result<OrderResult, EndpointError>) {
+        guard let submission = sentForm, submission.consoleOrder == consoleOrder else { return }
         sentForm = nil
         let isUserStillWaiting = submission.isAwaited
-        if case .success = result, isUserStillWaiting, let createdObject = mutation.creates {
+        if case .success = result, isUserStillWaiting, let createdObject = consoleOrder.creates {
             self[createdObject.panel].pendingSelection = createdObject
         }
         // After a timeout the change may have been made: do not invite the user to send it twice.
@@ -57,7 +58,7 @@ extension ConsoleState {
             dialog = form
         } else {
             // The user has moved on, so do not interrupt. `open(_:)` shows the reason when the form is next opened.
-            sentForm = SentForm(form: form, mutation: mutation, isAwaited: false)
+            sentForm = SentForm(form: form, consoleOrder: consoleOrder, isAwaited: false)
         }
     }
 }
@@ -70,7 +71,7 @@ extension Form: ConsoleDialog {
         switch next.press(key, state.monitor, at: state.now) {
         case .stays: state.dialog = next
         case .cancelled: state.closeDialog()
-        case .done(.change(let mutation)): return state.submit(mutation, of: next)
+        case .done(.change(let consoleOrder)): return state.submit(consoleOrder, of: next)
         case .done(.step(let step)):
             state.closeDialog()
             return state.apply(step(state))
@@ -93,7 +94,7 @@ extension Form: ConsoleDialog {
 /// A form whose change was sent. The console keeps it until the broker has accepted the change.
 struct SentForm: Sendable {
     var form: Form
-    let mutation: Mutation
+    let consoleOrder: ConsoleOrder
     /// Whether the user has pressed no key since submitting. Only then may a refusal reopen the form.
     var isAwaited = true
 }

@@ -55,9 +55,9 @@ extension ConsoleState {
         case .dialog(let next?): dialog = next
         case .dialog(nil): closeDialog()
         case .form(let form): open(form)
-        case .confirm(let mutation): return confirm(mutation)
+        case .confirm(let consoleOrder): return confirm(consoleOrder)
         case .confirmAll(let question): openBulkDialog(question)
-        case .send(let mutation): return send(mutation)
+        case .send(let consoleOrder): return send(consoleOrder)
         case .stop(let job): return [.stop(job)]
         case .show(let panel): return show(panel)
         case .open(let ref): return open(ref)

@@ -61,10 +61,12 @@ extension ConsoleState {
         case .reread(let ticket, let result): effects += receiveBlastRadius(ticket, result)
         case .contextOpened(let ticket, .success): effects += finishOpeningContext(ticket, failure: nil)
         case .contextOpened(let ticket, .failure(let error)): effects += finishOpeningContext(ticket, failure: error)
-        case .performed(let mutation, let result):
-            if mutation.kind == .purge, case .success = result { effects.append(.monitor(.purged(mutation.target))) }
-            effects += finishChange(mutation, result)
-        case .verified(let mutation, let isDone): effects += recordVerification(of: mutation, isDone: isDone)
+        case .performed(let consoleOrder, let result):
+            if consoleOrder.kind == .purge, case .success = result {
+                effects.append(.monitor(.purged(consoleOrder.target)))
+            }
+            effects += finishChange(consoleOrder, result)
+        case .verified(let consoleOrder, let isDone): effects += recordVerification(of: consoleOrder, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
         case .trouble(let text): status = StatusMessage(outcome: .failed, text: text)
@@ -188,7 +190,7 @@ extension ConsoleState {
         let ticket = nextTicket()
         guard confirmation.beginRereadIfDue(at: now, ticket: ticket) else { return [] }
         dialog = confirmation
-        return [.reread(ticket, confirmation.mutation)]
+        return [.reread(ticket, confirmation.consoleOrder)]
     }
 
     // MARK: Answers
@@ -210,7 +212,7 @@ extension ConsoleState {
         }
         guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
         // After a form, the dialog opens only to look for side effects. If there are none, do not ask again.
-        if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
+        if confirmation.isNeedless(after: result) { return send(confirmation.consoleOrder) }
         confirmation.recordLookup(result)
         dialog = confirmation
         return []
@@ -218,31 +220,31 @@ extension ConsoleState {
 
     /// Handles the result of a change: records it, shows it in the status message, and tells the panel and the form
     /// that made the change. After a success it also offers the undo and refreshes the data.
-    private mutating func finishChange(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
+    private mutating func finishChange(_ consoleOrder: ConsoleOrder, _ result: Result<OrderResult, EndpointError>)
         -> [Effect]
     {
-        trackIfResultUnknown(mutation, after: result)
-        log(mutation, result)
-        if case .success(let outcome) = result { tour?.observe(mutation, outcome, by: lastAction, at: now) }
-        if bulkRun?.sent == mutation { return finishBulkStep(mutation, result) }
-        status = .finished(mutation, result)
-        let effects = apply(mutation.didEnd(self, result))
-        finishForm(of: mutation, result)
+        trackIfResultUnknown(consoleOrder, after: result)
+        log(consoleOrder, result)
+        if case .success(let outcome) = result { tour?.observe(consoleOrder, outcome, by: lastAction, at: now) }
+        if bulkRun?.sent == consoleOrder { return finishBulkStep(consoleOrder, result) }
+        status = .finished(consoleOrder, result)
+        let effects = apply(consoleOrder.didEnd(self, result))
+        finishForm(of: consoleOrder, result)
         guard case .success(let outcome) = result else { return effects }
         if case .moved(let tally, _) = outcome {
             // A purge or deletion that kept a copy may have done only part of its work.
-            followUpOnSuccess(of: mutation.adjusted(to: tally))
+            followUpOnSuccess(of: consoleOrder.adjusted(to: tally))
         } else {
-            followUpOnSuccess(of: mutation)
+            followUpOnSuccess(of: consoleOrder)
         }
         return effects + [.monitor(.refresh)]
     }
 
     /// Records the result of one change of a bulk run, and sends the next.
-    private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
+    private mutating func finishBulkStep(_ consoleOrder: ConsoleOrder, _ result: Result<OrderResult, EndpointError>)
         -> [Effect]
     {
-        let effects = apply(mutation.didEnd(self, result))
+        let effects = apply(consoleOrder.didEnd(self, result))
         bulkRun?.record(result)
         // An undo that has been completed is no longer offered.
         if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }
@@ -250,9 +252,9 @@ extension ConsoleState {
     }
 
     /// Follows up on a successful change: closes the object that it removed, and offers its undo.
-    mutating func followUpOnSuccess(of mutation: Mutation) {
-        if let ref = mutation.removes { closeDetail(of: ref) }
-        if let undo = mutation.undo, !undo.steps.isEmpty {
+    mutating func followUpOnSuccess(of consoleOrder: ConsoleOrder) {
+        if let ref = consoleOrder.removes { closeDetail(of: ref) }
+        if let undo = consoleOrder.undo, !undo.steps.isEmpty {
             undoable.append(undo)
             let key = keyName(of: .undo)
             status?.text += "; \(key) \(undo.hint)"

@@ -67,11 +67,11 @@ extension ConsoleState {
     }
 
     /// Adds an event for a change that the user made or attempted.
-    mutating func log(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
-        guard !mutation.onlyReads else { return }
+    mutating func log(_ consoleOrder: ConsoleOrder, _ result: Result<OrderResult, EndpointError>) {
+        guard !consoleOrder.onlyReads else { return }
         var event = LoggedEvent(
-            time: wallTime, kind: .action, level: .plain, subject: mutation.words.title,
-            text: "you: \(mutation.words.verb) \(mutation.words.noun)")
+            time: wallTime, kind: .action, level: .plain, subject: consoleOrder.words.title,
+            text: "you: \(consoleOrder.words.verb) \(consoleOrder.words.noun)")
         if case .failure(let error) = result {
             event.level = .warning
             event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"

@@ -22,7 +22,7 @@ final class UnattendedConsole {
     private let polling: Task<Void, Never>
     private let patience: Duration
     /// The result of the last change that was sent; nil while it is running.
-    private var result: Result<MutationResult, EndpointError>?
+    private var result: Result<OrderResult, EndpointError>?
 
     /// Begins to poll a broker.
     ///
@@ -58,13 +58,13 @@ final class UnattendedConsole {
     /// Sends a change as a key would, waits for its result, and returns the status message.
     ///
     /// - Throws: ``Refusal`` if it was not sent or did not succeed.
-    func carryOut(_ mutation: Mutation) async throws -> String {
+    func carryOut(_ consoleOrder: ConsoleOrder) async throws -> String {
         result = nil
-        let effects = state.send(mutation)
+        let effects = state.send(consoleOrder)
         guard !effects.isEmpty else { throw Refusal(description: state.status?.text ?? "nothing was sent") }
         run(effects)
         try await wait { _ in result != nil }
-        let report = ChangeReport(mutation.order, result ?? .failure(.cancelled))
+        let report = ChangeReport(consoleOrder.order, result ?? .failure(.cancelled))
         guard report.rating == .success else { throw Refusal(description: report.text) }
         return report.text
     }

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 package import WarrenMonitor
 
-/// The clients and services of one broker that a mutation or a panel's request can use to do its work.
+/// The clients and services of one broker that an order or a panel's request can use to do its work.
 package struct BrokerServices: BrokerClients {
     package let endpoint: PollingClient.Endpoint
     /// The client that polls the broker. It also runs the confirm probe.

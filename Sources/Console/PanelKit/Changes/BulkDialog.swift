@@ -12,17 +12,17 @@ package struct BulkDialog: Sendable {
 
     /// One way to make the changes, with or without safety copies, and its description.
     package struct Variant: Sendable {
-        package let mutations: [Mutation]
+        package let consoleOrders: [ConsoleOrder]
         /// Why the user must type the number of queues to confirm; nil if a single key press is enough.
         package var typingReason: String?
         /// Describes what the changes do. `age` says how old the figures are.
         package let words: @Sendable (_ age: String) -> [String]
 
         package init(
-            mutations: [Mutation], typingReason: String? = nil,
+            consoleOrders: [ConsoleOrder], typingReason: String? = nil,
             words: @escaping @Sendable (_ age: String) -> [String]
         ) {
-            self.mutations = mutations
+            self.consoleOrders = consoleOrders
             self.typingReason = typingReason
             self.words = words
         }
@@ -64,10 +64,10 @@ package struct BulkDialog: Sendable {
         lookup = variant.initialLookup
     }
 
-    /// The changes to send. Once the side effects are known, they are prepared by ``Mutation/confirmed(after:)``.
-    package var mutations: [Mutation] {
-        guard case .known(let radius) = lookup else { return variant.mutations }
-        return variant.mutations.map { $0.confirmed(after: radius) }
+    /// The changes to send. Once the side effects are known, they are prepared by ``ConsoleOrder/confirmed(after:)``.
+    package var consoleOrders: [ConsoleOrder] {
+        guard case .known(let radius) = lookup else { return variant.consoleOrders }
+        return variant.consoleOrders.map { $0.confirmed(after: radius) }
     }
 
     /// Why the user must type the number of changes to confirm; nil if a single key press is enough.
@@ -81,7 +81,7 @@ package struct BulkDialog: Sendable {
     /// Whether the side effects are known and, if it is required, the number of changes has been typed.
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
-        return typingReason == nil || field.text == "\(mutations.count)"
+        return typingReason == nil || field.text == "\(consoleOrders.count)"
     }
 
     /// What the changes do, in whole sentences.
@@ -163,7 +163,7 @@ package struct BulkDialog: Sendable {
 extension BulkDialog.Variant {
     /// The initial state of the request for side effects. If the changes cannot have any, the request is not needed.
     fileprivate var initialLookup: ConfirmDialog.Lookup {
-        guard SideEffects.areRuledOut(for: mutations.flatMap(\.changes)) else { return .pending }
+        guard SideEffects.areRuledOut(for: consoleOrders.flatMap(\.operations)) else { return .pending }
         let emptyRadius = BlastRadius { _ in [] }
         return .known(emptyRadius)
     }

@@ -35,7 +35,7 @@ package struct ConfirmDialog: Sendable {
         }
     }
 
-    package private(set) var mutation: Mutation
+    package private(set) var consoleOrder: ConsoleOrder
     package let openedAt: Duration
     /// Matches the broker's answer about the blast radius to this dialog's latest request.
     package var ticket: Ticket
@@ -56,21 +56,21 @@ package struct ConfirmDialog: Sendable {
     /// effects.
     package let followsForm: Bool
 
-    package init(_ mutation: Mutation, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
+    package init(_ consoleOrder: ConsoleOrder, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
         self.followsForm = followsForm
-        self.mutation = mutation
+        self.consoleOrder = consoleOrder
         openedAt = now
         self.ticket = ticket
     }
 
     /// The switches that the dialog shows. Conditions, such as "only if it is empty", appear only once the broker is
     /// known to support them. The other switches stay visible while the object is read again after a toggle.
-    package var options: [Mutation.Option] {
+    package var options: [ConsoleOrder.Option] {
         guard case .known(let radius) = lookup else {
-            let switches = mutation.options.filter { !$0.isCondition }
+            let switches = consoleOrder.options.filter { !$0.isCondition }
             return awaitsReadAfterToggle ? switches : switches.filter(\.isOn)
         }
-        return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
+        return consoleOrder.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
     /// The index of the option, usually "keep a copy", that Space toggles while a button has the focus. There is no
@@ -81,8 +81,8 @@ package struct ConfirmDialog: Sendable {
     }
 
     /// The change to send. It includes the steps that undo it, once those are known.
-    package var confirmed: Mutation {
-        if case .known(let radius) = lookup { mutation.confirmed(after: radius) } else { mutation }
+    package var confirmed: ConsoleOrder {
+        if case .known(let radius) = lookup { consoleOrder.confirmed(after: radius) } else { consoleOrder }
     }
 
     /// The controls that can currently have the focus, in tab order.
@@ -102,7 +102,7 @@ package struct ConfirmDialog: Sendable {
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
         // Ignore control characters in the queue's name, because they cannot be typed.
-        let name = String(mutation.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
+        let name = String(consoleOrder.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
         return typingReason == nil || typedName.text == name
     }
 
@@ -212,7 +212,7 @@ package struct ConfirmDialog: Sendable {
     private mutating func toggleOption(at index: Int) {
         guard options.indices.contains(index) else { return }
         let option = options[index]
-        mutation = option.toggled()
+        consoleOrder = option.toggled()
         // A condition, such as "only if it is empty", leaves what was read about the object valid.
         if option.isCondition { return }
         // Any other option alters what the change does, so discard what was read and read the object again.

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Work that a panel asks the runner to do, other than polling or a ``Mutation``. The results come back through
+/// Work that a panel asks the runner to do, other than polling or a ``ConsoleOrder``. The results come back through
 /// ``BrokerServices/post``.
 package protocol PanelRequest: Hashable, Sendable {
     /// Starts the work and returns immediately, because it is called on the thread that draws the screen.

@@ -10,7 +10,7 @@ package enum FormSequel: Sendable {
     /// What the console does after a form that sends no change itself, such as asking for a confirmation.
     package typealias Step = @Sendable (any PanelContext) -> [PanelEffect]
 
-    case change(Mutation)
+    case change(ConsoleOrder)
     case step(Step)
 }
 
@@ -18,7 +18,7 @@ extension Form {
     /// A form that sends a change. `make` validates the fields, and builds the change from them.
     package init(
         _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
-        make: @escaping @Sendable ([Field]) throws(Problem) -> Mutation
+        make: @escaping @Sendable ([Field]) throws(Problem) -> ConsoleOrder
     ) {
         self.init(
             title, verb: verb, warning: warning, fields: fields, at: now,
@@ -35,12 +35,12 @@ extension Form {
             sequel: { fields throws(Problem) in .step(try step(fields)) })
     }
 
-    /// Whether this form would send `mutation` if it were filled in with `others`. Comparing titles is not enough,
+    /// Whether this form would send `consoleOrder` if it were filled in with `others`. Comparing titles is not enough,
     /// because two vhosts may have objects with the same name.
-    package func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
+    package func sends(_ consoleOrder: ConsoleOrder, with others: [Field]) -> Bool {
         let hasSameFields = others.map(\.key) == fields.map(\.key)
-        guard hasSameFields, case .change(let formMutation)? = try? make(others) else { return false }
-        return formMutation == mutation
+        guard hasSameFields, case .change(let formOrder)? = try? make(others) else { return false }
+        return formOrder == consoleOrder
     }
 
     /// Names and routing keys are AMQP short strings, which hold at most this many bytes.

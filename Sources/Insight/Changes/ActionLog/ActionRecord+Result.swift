@@ -13,7 +13,7 @@ extension ActionRecord {
     }
 
     /// Turns the record of a requested change into the record of its result.
-    package mutating func end(with result: Result<MutationResult, EndpointError>, at time: Date) {
+    package mutating func end(with result: Result<OrderResult, EndpointError>, at time: Date) {
         self.time = Self.text(of: time)
         switch result {
         case .success(let result):

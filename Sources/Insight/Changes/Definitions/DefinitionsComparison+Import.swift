@@ -11,7 +11,7 @@ extension DefinitionsComparison {
     }
 
     /// What an import does to the broker.
-    package var changes: [Change] {
+    package var operations: [BrokerOperation] {
         differences.filter(\.isSent).map { difference in
             let vhost = difference.item.id.vhost
             func id(_ name: String) -> ObjectID { ObjectID(vhost: vhost, name: name) }

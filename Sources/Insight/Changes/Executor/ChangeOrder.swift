@@ -8,9 +8,9 @@ package struct ChangeOrder: Sendable {
     package let words: Words
     /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
     package let target: ObjectID
-    /// The individual changes that it makes, from which its ``SideEffects`` are computed. Empty only if it does not
+    /// The operations that it consists of, from which its ``SideEffects`` are computed. Empty only if it does not
     /// change the broker.
-    package var changes: [Change]
+    package var operations: [BrokerOperation]
     package var kind: Kind
     /// The parameters of the change that are written to the action log. They never include a message body, which may be
     /// confidential.
@@ -37,13 +37,14 @@ package struct ChangeOrder: Sendable {
     package var permissions: [(name: String, operation: ObjectRights.Operation)] = []
 
     package init(
-        words: Words, target: ObjectID, changes: [Change], kind: Kind = .other, logged: [String: JSONValue] = [:],
+        words: Words, target: ObjectID, operations: [BrokerOperation], kind: Kind = .other,
+        logged: [String: JSONValue] = [:],
         request: (any Hashable & Sendable)? = nil, readBlastRadius: @escaping Describe, perform: @escaping Work,
         evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false
     ) {
         self.words = words
         self.target = target
-        self.changes = changes
+        self.operations = operations
         self.kind = kind
         self.logged = logged
         self.request = request
@@ -55,7 +56,7 @@ package struct ChangeOrder: Sendable {
     }
 
     package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
-    package typealias Work = @Sendable (any BrokerClients) async throws(EndpointError) -> MutationResult
+    package typealias Work = @Sendable (any BrokerClients) async throws(EndpointError) -> OrderResult
 
     /// Marks purges and queue conversions, because the console has to recognise them however they are carried out. For
     /// example, a purge that keeps a copy is carried out as a move.
@@ -106,7 +107,7 @@ package struct ChangeOrder: Sendable {
     /// must type the name if the change gives up a safeguard or destroys an unknown number of messages.
     package func readConsequences(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
-            let effects = try await SideEffects.read(changes, at: endpoint)
+            let effects = try await SideEffects.read(operations, at: endpoint)
             var radius = try await readBlastRadius(endpoint, effects)
             radius.effects = effects
             if effects.needsOwnConfirmation || effects.losesUncountedMessages { radius.needsTypedName = true }
@@ -116,7 +117,7 @@ package struct ChangeOrder: Sendable {
         }
     }
 
-    func run(_ clients: any BrokerClients) async -> Result<MutationResult, EndpointError> {
+    func run(_ clients: any BrokerClients) async -> Result<OrderResult, EndpointError> {
         do throws(EndpointError) { return .success(try await perform(clients)) } catch { return .failure(error) }
     }
 }

@@ -9,7 +9,7 @@ package struct ChangeReport: Sendable {
     package let rating: Rating
     package let text: String
 
-    package init(_ order: ChangeOrder, _ result: Result<MutationResult, EndpointError>) {
+    package init(_ order: ChangeOrder, _ result: Result<OrderResult, EndpointError>) {
         switch result {
         case .success(let result):
             rating = order.rating(of: result)
@@ -25,7 +25,7 @@ package struct ChangeReport: Sendable {
 }
 
 extension ChangeOrder {
-    fileprivate func words(for result: MutationResult) -> String {
+    fileprivate func words(for result: OrderResult) -> String {
         switch result {
         case .accepted: "accepted"
         case .unchanged: "it already exists with these settings"
@@ -45,7 +45,7 @@ extension ChangeOrder {
         }
     }
 
-    fileprivate func rating(of result: MutationResult) -> ChangeReport.Rating {
+    fileprivate func rating(of result: OrderResult) -> ChangeReport.Rating {
         switch result {
         case .accepted, .unchanged, .declared, .closed, .removed, .purgedAbout, .compared: .success
         case .returned(_, let atRisk): atRisk == nil ? .success : .warning
@@ -66,6 +66,6 @@ extension ChangeOrder {
 
     /// A deletion that keeps a copy first moves the messages, and deletes the queue only if that succeeds.
     private func hasDeletedQueue(after tally: MoveTally) -> Bool {
-        tally.problem == nil && changes.contains { if case .deleteQueue = $0 { true } else { false } }
+        tally.problem == nil && operations.contains { if case .deleteQueue = $0 { true } else { false } }
     }
 }

@@ -15,7 +15,7 @@ package struct Executor: Sendable {
     package typealias MajorityCheck = @Sendable (ChangeOrder) async throws(EndpointError) -> String?
 
     package struct Outcome: Sendable {
-        package let result: Result<MutationResult, EndpointError>
+        package let result: Result<OrderResult, EndpointError>
         /// Why the result is missing from the action log. The change itself is not affected.
         package var logFailure: EndpointError?
     }

@@ -21,8 +21,8 @@ extension ChangeOrder {
     /// Whether the order can be carried out only while most nodes of the cluster are serving.
     package func needsMajority(on broker: BrokerTraits) -> Bool {
         guard broker.has(.raftMetadata), !onlyReads else { return false }
-        return changes.contains { change in
-            switch change {
+        return operations.contains { operation in
+            switch operation {
             // These can repair a cluster, or end a test that is running on it.
             case .injectFault, .endTestTraffic: false
             // These write no metadata.

@@ -5,7 +5,7 @@ extension ChangeOrder {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> ChangeOrder {
         ChangeOrder(
             words: Words(verb: "declare", inProgress: "Declaring", queue: id.name),
-            target: id, changes: [.declareQueue(id, settings)],
+            target: id, operations: [.declareQueue(id, settings)],
             logged: [
                 "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
                 "arguments": .object(settings.arguments),
@@ -39,7 +39,7 @@ extension NewQueue {
         var order = ChangeOrder.declareQueue(id, settings)
         order.permissions = [(id.name, .declare)]
         if let deadLetters {
-            order.changes.insert(.declareQueue(deadLetters.id, deadLetters.settings), at: 0)
+            order.operations.insert(.declareQueue(deadLetters.id, deadLetters.settings), at: 0)
             order.logged["dead_letter_queue"] = .string(deadLetters.id.name)
             // Dead-lettering requires the permissions to read the queue and to write to the exchange.
             order.permissions += [(deadLetters.id.name, .declare), (id.name, .consume), ("", .publish)]

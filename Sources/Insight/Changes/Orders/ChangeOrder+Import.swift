@@ -12,7 +12,7 @@ extension ChangeOrder {
         return ChangeOrder(
             words: Words(
                 verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
-            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: comparison.changes,
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), operations: comparison.operations,
             logged: comparison.sentCountsByKind,
             readBlastRadius: { _, _ in
                 let sentences = comparison.sentences(isFiltered: isFiltered)
@@ -30,7 +30,7 @@ extension ChangeOrder {
                 // request, which would make a successful import look like a failure.
                 guard currentComparison.loginWarning == nil else { return .accepted }
                 // The import has succeeded even if it cannot be compared again.
-                return (try? await request.afterImport.compare(with: clients.endpoint)).map(MutationResult.compared)
+                return (try? await request.afterImport.compare(with: clients.endpoint)).map(OrderResult.compared)
                     ?? .accepted
             })
     }

@@ -13,7 +13,7 @@ extension ChangeOrder {
                 verb: verb, inProgress: inProgress.capitalizedFirst,
                 queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
-            target: order.from, changes: [.move(order)], logged: order.logged, request: order,
+            target: order.from, operations: [.move(order)], logged: order.logged, request: order,
             readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
             perform: { clients throws(EndpointError) in .moved(try await clients.move(order), by: order) },
             // Reading a queue delivers its messages, so even a copy from a queue counts as a change.
@@ -25,7 +25,7 @@ extension ChangeOrder {
     package static func convert(_ order: MoveOrder) -> ChangeOrder {
         var conversion = ChangeOrder(
             words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
-            target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
+            target: order.from, operations: [.convertQueue(order.from)], kind: .conversion,
             readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
             perform: conversionWork(order), usesAMQP: true)
         conversion.permissions = [(order.from.name, .declare), (order.from.name, .consume)]

@@ -10,7 +10,7 @@ extension ChangeOrder {
     package static func purgeQueue(_ id: QueueID) -> ChangeOrder {
         var order = ChangeOrder(
             words: Words(verb: "purge", inProgress: "Purging", queue: id.name),
-            target: id, changes: [.purgeQueue(id)], kind: .purge,
+            target: id, operations: [.purgeQueue(id)], kind: .purge,
             readBlastRadius: { endpoint, _ throws(EndpointError) in .purging(try await endpoint.purgeableQueue(id)) },
             perform: { clients throws(EndpointError) in
                 let endpoint = clients.endpoint
@@ -22,7 +22,7 @@ extension ChangeOrder {
                 let estimate = try? await endpoint.listedQueue(id, withStatistics: false).messagesReady
                 if Task.isCancelled { throw .notBegun("the purge", reason: "it was stopped") }
                 let count = try await endpoint.purgeQueue(vhost: id.vhost, name: id.name)
-                return count.map(MutationResult.removed) ?? .purgedAbout(estimate)
+                return count.map(OrderResult.removed) ?? .purgedAbout(estimate)
             }, evidence: .emptyQueue(id))
         order.permissions = [(id.name, .purge)]
         return order

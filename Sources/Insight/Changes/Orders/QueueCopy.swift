@@ -81,7 +81,7 @@ package struct QueueCopy: Hashable, Sendable {
     /// An order that moves the messages into the file, but is presented like the purge or deletion that it replaces.
     private func replacing(_ original: ChangeOrder, perform: @escaping ChangeOrder.Work) -> ChangeOrder {
         var replacement = original
-        replacement.changes.insert(.move(order), at: 0)
+        replacement.operations.insert(.move(order), at: 0)
         replacement.logged.merge(order.logged) { $1 }
         replacement.request = order
         replacement.evidence = nil

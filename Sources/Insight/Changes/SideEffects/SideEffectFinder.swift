@@ -45,7 +45,7 @@ struct SideEffectFinder {
 
     /// Computes the ``effects`` and ``edits`` of making all these changes together.
     /// - Throws: The first part of the topology that is needed but has not been read.
-    init(_ changes: [Change], in topology: TopologyExcerpt) throws(Part) {
+    init(_ changes: [BrokerOperation], in topology: TopologyExcerpt) throws(Part) {
         self.topology = topology
         for change in changes { try apply(change) }
         // Each step can make work for the later ones. A conversion may set a policy, closing a connection may delete or
@@ -72,7 +72,7 @@ struct SideEffectFinder {
 
     /// Records one change in ``edits``, with its immediate effects. Effects that depend on the other changes, such as
     /// those of policies and closed connections, are computed afterwards by the initialiser.
-    mutating func apply(_ change: Change) throws(Part) {
+    mutating func apply(_ change: BrokerOperation) throws(Part) {
         switch change {
         case .declareQueue(let id, let settings): try declare(id, settings)
         case .deleteQueue(let id): try delete(queues: [id])

@@ -19,7 +19,7 @@ struct SideEffectReader {
     /// Predicts the side effects of making these changes together: the finder's results, the plans of moves and
     /// conversions, and the findings that the audit would add.
     /// - Throws: If the broker does not answer, or if a move or a conversion is not possible.
-    mutating func effects(of changes: [Change]) async throws(EndpointError) -> SideEffects {
+    mutating func effects(of changes: [BrokerOperation]) async throws(EndpointError) -> SideEffects {
         if let vhost = changes.lazy.compactMap(\.auditedVhost).first {
             let onlyDeclaresQueues = changes.allSatisfy { if case .declareQueue = $0 { true } else { false } }
             await readAhead(in: vhost, withBindings: !onlyDeclaresQueues)
@@ -196,7 +196,7 @@ struct SideEffectReader {
     }
 }
 
-extension Change {
+extension BrokerOperation {
     /// The vhost in which this change is certain to alter a declaration, if any. Used only to decide what to prefetch.
     fileprivate var auditedVhost: String? {
         switch self {

@@ -128,7 +128,7 @@ package struct SideEffects: Hashable, Sendable {
     ///
     /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. A list that the user may
     ///   not read is usually no error, and is reported in the result as not checked.
-    package static func read(_ changes: [Change], at endpoint: any Inspecting) async throws(EndpointError)
+    package static func read(_ changes: [BrokerOperation], at endpoint: any Inspecting) async throws(EndpointError)
         -> SideEffects
     {
         var reader = SideEffectReader(endpoint: endpoint)
@@ -136,7 +136,7 @@ package struct SideEffects: Hashable, Sendable {
     }
 
     /// Whether the changes have no side effects on any broker, so that nothing needs to be read.
-    package static func areRuledOut(for changes: [Change]) -> Bool {
+    package static func areRuledOut(for changes: [BrokerOperation]) -> Bool {
         // Run the finder on an empty topology. It throws if the result depends on anything on the broker.
         guard let finder = try? SideEffectFinder(changes, in: TopologyExcerpt()) else { return false }
         // The effects of changed routing and of moves are not in `effects`, because they are worked out later.

@@ -10,7 +10,7 @@ struct ChangeLog: Sendable {
     private typealias Settings = [String: JSONValue]
 
     private struct Candidate: Sendable {
-        var change: BrokerChange
+        var change: ObservedChange
         /// What must hold after the next readings.
         var isReal: @Sendable (Facts) -> Bool = { _ in true }
     }
@@ -30,7 +30,7 @@ struct ChangeLog: Sendable {
     private static let minBacklog = 10
 
     /// The newest changes, in the order of their numbers.
-    private(set) var confirmed: [BrokerChange] = []
+    private(set) var confirmed: [ObservedChange] = []
     private var candidates: [Candidate] = []
     /// The number of messages in each vhost.
     private var vhosts = Inventory<ExactName, Int>()
@@ -90,7 +90,7 @@ struct ChangeLog: Sendable {
     }
 
     /// Whether both readings of a change showed all objects of its kind, on the same broker.
-    private func wasVisible(_ change: BrokerChange, _ facts: Facts) -> Bool {
+    private func wasVisible(_ change: ObservedChange, _ facts: Facts) -> Bool {
         let observed = facts.observed
         if let newcomer = observed.identity.newcomer, change.notBefore < newcomer.since { return false }
         // The bindings, consumers and messages of a node's queues leave the lists with that node.
@@ -228,10 +228,10 @@ struct ChangeLog: Sendable {
     }
 
     private mutating func add<Key, Value>(
-        _ kind: BrokerChange.Kind, _ id: ObjectID, _ text: String, _ difference: Inventory<Key, Value>.Difference,
+        _ kind: ObservedChange.Kind, _ id: ObjectID, _ text: String, _ difference: Inventory<Key, Value>.Difference,
         affecting objects: Set<BrokerObject>, if isReal: @escaping @Sendable (Facts) -> Bool = { _ in true }
     ) {
-        let change = BrokerChange(
+        let change = ObservedChange(
             kind: kind, name: id.name, vhost: id.vhost, text: text,
             isRemoval: difference.new == nil || kind == .backlog,
             seenAt: difference.time.upperBound, notBefore: difference.time.lowerBound, objects: objects)
@@ -288,7 +288,7 @@ struct ChangeLog: Sendable {
             let isNews = earlier == nil || hasCausedTrouble
             routines[key] = (counts.changedAt, isNews)
             guard isNews else { continue }
-            let change = BrokerChange(
+            let change = ObservedChange(
                 kind: .consumers, name: id.name, vhost: id.vhost, text: text, isRemoval: new == 0,
                 seenAt: counts.changedAt, notBefore: old.until, objects: [.queue(id)])
             candidates.append(Candidate(change: change))

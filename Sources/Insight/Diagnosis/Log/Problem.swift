@@ -68,7 +68,7 @@ package struct Problem: Sendable {
     /// The age of the oldest message, for a problem that keeps messages waiting.
     var oldestMessage: MessageAge?
     /// The changes to its objects just before it began, the oldest first. They need not be its cause.
-    package internal(set) var precedingChanges: [BrokerChange] = []
+    package internal(set) var precedingChanges: [ObservedChange] = []
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
     package var summary: String {
@@ -244,7 +244,7 @@ extension Problem: Codable {
         /// Missing in files from before version 0.4.
         let freshness: Freshness?
         let oldestMessage: MessageAge?
-        let precedingChanges: [BrokerChange]?
+        let precedingChanges: [ObservedChange]?
     }
 
     /// Decodes an ongoing problem. It has no chart, because charts are not stored.

@@ -16,7 +16,7 @@ package struct ProblemLog: Sendable, Codable {
     /// The age of the oldest message in each queue for which one is known. Nil in recordings from before version 0.5.
     package private(set) var ages: [QueueID: MessageAge]?
     /// The latest changes on the broker, in the order of their numbers. Recordings have them as events instead.
-    package private(set) var changes: [BrokerChange] = []
+    package private(set) var changes: [ObservedChange] = []
     /// The queues whose figures leave some messages out.
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
@@ -45,7 +45,7 @@ package struct ProblemLog: Sendable, Codable {
 
     /// Applies the detections of one evaluation: begins or continues their problems, ends the problems that are over,
     /// links effects to their causes, and notes what was not checked.
-    mutating func update(with detections: [Detection], changes: [BrokerChange], _ facts: Facts) {
+    mutating func update(with detections: [Detection], changes: [ObservedChange], _ facts: Facts) {
         self.changes = changes
         let hadProblems = !open.isEmpty
         var previousProblems = Dictionary(open.map { ($0.key, $0) }, uniquingKeysWith: { _, last in last })

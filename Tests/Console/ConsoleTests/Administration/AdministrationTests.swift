@@ -29,7 +29,7 @@ private func keys(_ text: String) -> [Key] {
 }
 
 extension [Effect] {
-    var sent: Mutation? { lazy.compactMap { if case .perform(let sent) = $0 { sent } else { nil } }.first }
+    var sent: ConsoleOrder? { lazy.compactMap { if case .perform(let sent) = $0 { sent } else { nil } }.first }
 }
 
 extension ConsoleState {
@@ -43,9 +43,9 @@ struct AdministrationTests {
         var state = try console(.users)
         _ = state.press(keys("cbob\ts3cret\ts3cret"))
         #expect(!state.screen.contains("s3cret"))
-        let mutation = try #require(state.press(keys("\n")).sent)
-        #expect((mutation.request as? UserChange)?.password == .new("s3cret"))
-        let record = try JSONEncoder().encode(ActionRecord(mutation.order, endpoint: "", time: Date()))
+        let consoleOrder = try #require(state.press(keys("\n")).sent)
+        #expect((consoleOrder.request as? UserChange)?.password == .new("s3cret"))
+        let record = try JSONEncoder().encode(ActionRecord(consoleOrder.order, endpoint: "", time: Date()))
         #expect(!String(decoding: record, as: UTF8.self).contains("s3cret"))
     }
 
@@ -76,8 +76,9 @@ struct AdministrationTests {
         var state = try console(.users)
         let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter])
         #expect(effects.sent == nil)
-        for case .reread(let ticket, let mutation) in effects {
-            _ = state.update(.reread(ticket, await mutation.order.readConsequences(FixtureEndpoint())), at: state.now)
+        for case .reread(let ticket, let consoleOrder) in effects {
+            _ = state.update(
+                .reread(ticket, await consoleOrder.order.readConsequences(FixtureEndpoint())), at: state.now)
         }
         #expect(state.screen.contains("It loses the administrator tag"))
         #expect(state.press([.tab, .enter]).sent?.words.title == "guest")

@@ -164,8 +164,8 @@ struct DefinitionsComparisonTests {
     func readOnly() throws {
         var state = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .definitions)
         let comparison = try compare(#"{"queues": [{"name": "new", "vhost": "v"}]}"#)
-        for case .perform(let mutation) in state.press(["O", .enter]) {
-            _ = state.update(.performed(mutation, .success(.compared(comparison))), at: state.now)
+        for case .perform(let consoleOrder) in state.press(["O", .enter]) {
+            _ = state.update(.performed(consoleOrder, .success(.compared(comparison))), at: state.now)
         }
         _ = state.update(.monitor(Fixture.objects()), at: state.now)
         #expect(state.lines[4].hasPrefix(">+ queue new") && state.lines[5].hasPrefix(" = queue q"))

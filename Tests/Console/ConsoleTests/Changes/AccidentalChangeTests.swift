@@ -101,12 +101,12 @@ func bulkPurge() throws {
 }
 
 /// The changes that effects send to the broker.
-private func sent(_ effects: [Effect]) -> [Mutation] {
-    effects.compactMap { if case .perform(let mutation) = $0 { mutation } else { nil } }
+private func sent(_ effects: [Effect]) -> [ConsoleOrder] {
+    effects.compactMap { if case .perform(let consoleOrder) = $0 { consoleOrder } else { nil } }
 }
 
 /// Begins to purge three queues, and returns the first change.
-private func beginBulk(_ state: inout ConsoleState) throws -> Mutation {
+private func beginBulk(_ state: inout ConsoleState) throws -> ConsoleOrder {
     _ = state.press(["G", "k", " ", "k", "k", "k", "V", "p"])
     let changes = sent(state.press([.tab, .enter]))
     return try #require(changes.first)
@@ -124,7 +124,7 @@ func bulkEnds() throws {
 func bulkTakesItsOwn() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let first = try beginBulk(&state)
-    let other = Mutation.purgeQueue(QueueID(vhost: "/", name: "other"))
+    let other = ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "other"))
     #expect(sent(state.update(.performed(other, .success(.removed(2))), at: state.now)).isEmpty)
     #expect(state.status?.text == "purge other: 2 messages deleted")
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).count == 1)
@@ -222,7 +222,7 @@ func undo() throws {
     #expect(state.lines[22].contains("u declares it again"))
     _ = state.pressAndCheck(["u"])
     let settings = QueueSettings(durable: true, type: "quorum", arguments: ["x-max-length": 50_000])
-    let declare = Mutation.declareQueue(queue.id, settings)
+    let declare = ConsoleOrder.declareQueue(queue.id, settings)
     #expect(state.press([.tab, .enter]) == [.perform(declare)])
     #expect(state.update(.performed(declare, .success(.accepted)), at: state.now).contains(.perform(.bind(binding))))
 }
@@ -260,7 +260,7 @@ func undoWithoutType() {
     for arguments in [[:], ["x-queue-type": "classic"]] as [[String: JSONValue]] {
         var queue = Fixture.queue("mail", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
         queue.arguments = arguments
-        let declare = Mutation.declareQueue(queue.id, QueueSettings(arguments: arguments))
+        let declare = ConsoleOrder.declareQueue(queue.id, QueueSettings(arguments: arguments))
         #expect(Undo.declaring(queue, bindings: []).steps == [declare.order])
     }
 }
@@ -276,7 +276,7 @@ func undoAgain() throws {
     _ = state.update(.reread(ticket, .success(.deleting(queue))), at: state.now)
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
-    for result in [Result<MutationResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {
+    for result in [Result<OrderResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {
         _ = state.pressAndCheck(["u"])
         #expect(state.lines.contains { $0.contains("Declare invoices again?") })
         let declare = try #require(sent(state.press([.tab, .enter])).first)

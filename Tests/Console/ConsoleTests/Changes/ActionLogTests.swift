@@ -12,7 +12,7 @@ func actionLog() throws {
     let folder = FileManager.default.temporaryDirectory.appending(path: "warren-log-\(UUID())")
     defer { try? FileManager.default.removeItem(at: folder) }
     let log = ActionLog.standard(environment: ["XDG_STATE_HOME": folder.path, "HOME": "/nowhere"])
-    let purge = Mutation.purgeQueue(QueueID(vhost: "/", name: "a\n\"b"))
+    let purge = ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "a\n\"b"))
     let time = Date(timeIntervalSince1970: 1_700_000_000.25)
     try log.append(ActionRecord(purge.order, endpoint: "demo@local", time: time))
     try log.append(ActionRecord(purge, endpoint: "demo@local", time: time, result: .success(.removed(1_000))))

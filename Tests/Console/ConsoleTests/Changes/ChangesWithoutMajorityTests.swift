@@ -27,15 +27,15 @@ struct ChangesWithoutMajorityTests {
     }
 
     /// Deletes the classic queue, and lets the request time out.
-    private func unanswered() throws -> (ConsoleState, Mutation) {
+    private func unanswered() throws -> (ConsoleState, ConsoleOrder) {
         var state = try Fixture.console(monitor: cluster(down: 0))
         let asked = state.press([.control("d")])
         _ = state.answer(asked)
-        let mutation = Mutation.deleteQueue(QueueID(vhost: "/", name: "mail"), ifEmpty: false, ifUnused: false)
-        #expect(state.press([.tab, .enter]).contains(.perform(mutation)))
-        let effects = state.update(.performed(mutation, .failure(Self.timeout)), at: state.now)
-        #expect(effects.contains(.verify(mutation)))
-        return (state, mutation)
+        let consoleOrder = ConsoleOrder.deleteQueue(QueueID(vhost: "/", name: "mail"), ifEmpty: false, ifUnused: false)
+        #expect(state.press([.tab, .enter]).contains(.perform(consoleOrder)))
+        let effects = state.update(.performed(consoleOrder, .failure(Self.timeout)), at: state.now)
+        #expect(effects.contains(.verify(consoleOrder)))
+        return (state, consoleOrder)
     }
 
     @Test("without a majority, changes of definitions and of quorum queues are refused; a classic queue can be purged")
@@ -70,40 +70,40 @@ struct ChangesWithoutMajorityTests {
 
     @Test("an unknown result stays on every panel until the broker shows the change, and never says to try again")
     func staysUntilDone() throws {
-        var (state, mutation) = try unanswered()
+        var (state, consoleOrder) = try unanswered()
         #expect(!state.render().text.lowercased().contains("again"))
         _ = state.update(.monitor(cluster(down: 2)), at: state.now)
-        for _ in 0..<3 { _ = state.update(.verified(mutation, isDone: false), at: state.now + .seconds(600)) }
+        for _ in 0..<3 { _ = state.update(.verified(consoleOrder, isDone: false), at: state.now + .seconds(600)) }
         _ = state.press(["3", "T", .escape])
         #expect(state.render().text.contains("Result unknown for 30m: delete mail. It may still happen."))
-        #expect(!state.update(.tick, at: state.now + .seconds(5)).contains(.verify(mutation)))
-        #expect(state.update(.monitor(cluster(down: 0)), at: state.now).contains(.verify(mutation)))
-        _ = state.update(.verified(mutation, isDone: true), at: state.now)
+        #expect(!state.update(.tick, at: state.now + .seconds(5)).contains(.verify(consoleOrder)))
+        #expect(state.update(.monitor(cluster(down: 0)), at: state.now).contains(.verify(consoleOrder)))
+        _ = state.update(.verified(consoleOrder, isDone: true), at: state.now)
         #expect(state.status?.text == "delete mail: applied, confirmed after 30m" && state.unknownResultLine == nil)
     }
 
     @Test("a change that a cluster with a majority does not show for 90 s was not carried out")
     func neverDone() throws {
-        var (state, mutation) = try unanswered()
+        var (state, consoleOrder) = try unanswered()
         for (seconds, isDone) in [(0, false), (80, nil), (20, false), (89, false)] as [(Int, Bool?)] {
-            _ = state.update(.verified(mutation, isDone: isDone), at: state.now + .seconds(seconds))
+            _ = state.update(.verified(consoleOrder, isDone: isDone), at: state.now + .seconds(seconds))
             #expect(state.unknownResultLine != nil)
         }
-        _ = state.update(.verified(mutation, isDone: false), at: state.now + .seconds(1))
+        _ = state.update(.verified(consoleOrder, isDone: false), at: state.now + .seconds(1))
         #expect(state.status?.text.hasPrefix("delete mail: not applied") == true && state.unknownResultLine == nil)
     }
 
     @Test("the same change is not sent twice, until the user stops waiting for the first")
     func notTwice() throws {
-        var (state, mutation) = try unanswered()
-        #expect(state.send(mutation).isEmpty)
+        var (state, consoleOrder) = try unanswered()
+        #expect(state.send(consoleOrder).isEmpty)
         _ = state.press(["S"])
-        #expect(state.send(mutation) == [.perform(mutation)])
+        #expect(state.send(consoleOrder) == [.perform(consoleOrder)])
     }
 
     @Test("several changes stop at the first unknown result")
     func bulkStops() {
-        let purges = ["a", "b"].map { Mutation.purgeQueue(QueueID(vhost: "/", name: $0)) }
+        let purges = ["a", "b"].map { ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: $0)) }
         var run = BulkRun(purges, verb: "purge", undo: nil)
         run.sent = run.waiting.popFirst()
         run.record(.failure(Self.timeout))

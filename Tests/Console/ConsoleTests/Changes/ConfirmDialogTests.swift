@@ -188,7 +188,7 @@ func policyRadius(queues: [String], total: Int, counted: String) throws {
 
 @Test("a deletion may be bound to conditions for classic queues only")
 func conditions() {
-    let delete = Mutation.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
+    let delete = ConsoleOrder.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
     func dialog(type: QueueType) -> ConfirmDialog {
         var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
         dialog.recordLookup(.success(.deleting(queue(ready: 5, type: type))))
@@ -196,7 +196,7 @@ func conditions() {
     }
     var classic = dialog(type: "classic")
     #expect(press([.tab, .tab, " ", .tab, " ", .tab, .tab, .enter], in: &classic) == .confirmed)
-    #expect(classic.mutation == .deleteQueue(delete.target, ifEmpty: true, ifUnused: true))
+    #expect(classic.consoleOrder == .deleteQueue(delete.target, ifEmpty: true, ifUnused: true))
     #expect(dialog(type: "quorum").options.isEmpty)
 }
 
@@ -214,7 +214,7 @@ func rowsAreFrozen() throws {
     #expect(state.queues.rows.map(\.ref) == before)
     #expect(state.queues.rows.last?.queue?.messagesReady == 77)
     guard let confirmation = state.dialog as? ConfirmDialog else { return }
-    #expect(confirmation.mutation.target.name == "orders.eu")
+    #expect(confirmation.consoleOrder.target.name == "orders.eu")
     _ = state.press([.escape])
     #expect(state.queues.rows.first?.ref.name == "reports")
     #expect(state.queues.selection?.name == "orders.eu")
@@ -233,7 +233,7 @@ func lateAnswer() throws {
 
 @Test("a status message says accepted unless the broker gave a count")
 func receipts() {
-    let purge = Mutation.purgeQueue(QueueID(vhost: "/", name: "jobs"))
+    let purge = ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "jobs"))
     #expect(StatusMessage.finished(purge, .success(.accepted)).text == "purge jobs: accepted")
     #expect(StatusMessage.finished(purge, .success(.removed(1_000))).text == "purge jobs: 1,000 messages deleted")
     let failed = StatusMessage.finished(purge, .failure(.notFound("queue 'jobs'")))

@@ -10,13 +10,13 @@ import WarrenTerminal
 @testable import WarrenConsoleApp
 
 /// A console that has just sent the declaration of a queue with these arguments.
-private func declared(_ arguments: String) throws -> (ConsoleState, Mutation) {
+private func declared(_ arguments: String) throws -> (ConsoleState, ConsoleOrder) {
     var state = try Fixture.console(monitor: Fixture.objects())
     state.enter(text: "cjobs")
     _ = state.press(Array(repeating: .tab, count: 8))
     state.enter(text: arguments)
     let sent = state.pressAndCheck([.enter]).compactMap {
-        if case .perform(let mutation) = $0 { mutation } else { nil }
+        if case .perform(let consoleOrder) = $0 { consoleOrder } else { nil }
     }
     return (state, try #require(sent.first))
 }
@@ -28,8 +28,8 @@ private let reason =
 
 @Test("a form that the broker refuses comes back with what was typed, and with the whole reason")
 func refusedFormComesBack() throws {
-    var (state, mutation) = try declared("x-max-length=5")
-    _ = state.update(.performed(mutation, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
+    var (state, consoleOrder) = try declared("x-max-length=5")
+    _ = state.update(.performed(consoleOrder, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
     let form = try #require(state.form)
     #expect(form.fields.map(\.text) == ["jobs", "/", "classic", "no", "", "", "yes", "no", "x-max-length=5"])
     #expect(form.focus == 8)
@@ -54,9 +54,9 @@ func nameOfNewUser() {
 
 @Test("a late refusal does not take the screen; the form has the text when it is opened again")
 func lateRefusal() throws {
-    var (state, mutation) = try declared("x-max-length=5")
+    var (state, consoleOrder) = try declared("x-max-length=5")
     _ = state.press(["j"])
-    _ = state.update(.performed(mutation, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
+    _ = state.update(.performed(consoleOrder, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
     #expect(state.dialog == nil)
     _ = state.press(["c"])
     #expect(state.form?.fields[0].text == "jobs" && state.form?.refusal?.hasSuffix("end") == true)
@@ -67,11 +67,11 @@ func lateRefusal() throws {
 @Test(
     "a form does not come back if its change was made, or may have been",
     arguments: [
-        Result<MutationResult, EndpointError>.success(.accepted), .failure(.timedOut("mq", after: .seconds(5))),
+        Result<OrderResult, EndpointError>.success(.accepted), .failure(.timedOut("mq", after: .seconds(5))),
     ])
-func acceptedForm(result: Result<MutationResult, EndpointError>) throws {
-    var (state, mutation) = try declared("")
-    _ = state.update(.performed(mutation, result), at: state.now)
+func acceptedForm(result: Result<OrderResult, EndpointError>) throws {
+    var (state, consoleOrder) = try declared("")
+    _ = state.update(.performed(consoleOrder, result), at: state.now)
     #expect(state.dialog == nil)
     _ = state.press(["c"])
     #expect(state.form?.fields[0].text == "")
@@ -157,12 +157,12 @@ func refusalOfAnotherObject() throws {
     func bind(in vhost: String) -> Form { .bind(to: QueueID(vhost: vhost, name: "jobs"), at: state.now) }
     state.open(bind(in: "a"))
     state.enter(text: "missing")
-    guard case .perform(let mutation)? = state.pressAndCheck([.enter]).first else {
+    guard case .perform(let consoleOrder)? = state.pressAndCheck([.enter]).first else {
         Issue.record("nothing was sent")
         return
     }
     _ = state.press(["j"])
-    _ = state.update(.performed(mutation, .failure(.notFound("exchange 'missing'"))), at: state.now)
+    _ = state.update(.performed(consoleOrder, .failure(.notFound("exchange 'missing'"))), at: state.now)
     state.open(bind(in: "b"))
     #expect(state.form?.fields[0].text == "" && state.form?.refusal == nil)
     state.open(bind(in: "a"))
@@ -194,8 +194,8 @@ func typeFollowsVhost() throws {
 
 @Test("a new queue is selected when it is listed, unless the user has selected another", arguments: [false, true])
 func newRowIsSelected(hasMoved: Bool) throws {
-    var (state, mutation) = try declared("")
-    _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
+    var (state, consoleOrder) = try declared("")
+    _ = state.update(.performed(consoleOrder, .success(.accepted)), at: state.now)
     if hasMoved { _ = state.press(["j"]) }
     _ = state.update(.monitor(Fixture.objects { $0.queues.value?.items.append(Fixture.stub("jobs")) }), at: state.now)
     #expect(state.queues.selection?.name == (hasMoved ? "orders.eu" : "jobs"))

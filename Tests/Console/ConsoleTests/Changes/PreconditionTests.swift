@@ -163,7 +163,7 @@ private func markedStream() throws {
         Issue.record("no question")
         return
     }
-    #expect(question.mutations == [.purgeQueue(QueueID(vhost: "/", name: "orders.eu"))])
+    #expect(question.consoleOrders == [.purgeQueue(QueueID(vhost: "/", name: "orders.eu"))])
     let words = question.sentences(at: state.now)
     #expect(words.last == "Left out: invoices (streams cannot be purged; they drop messages by age and size).")
 }

@@ -62,7 +62,7 @@ struct SideEffectTests {
         func clear(_ ids: [Setting.ID]) { Issue.record() }
         func add(_ definitions: BrokerDefinitions, vhost: String?) { Issue.record() }
 
-        func predicts(_ changes: Change...) async throws -> String {
+        func predicts(_ changes: BrokerOperation...) async throws -> String {
             try await SideEffects.read(changes, at: self).sentences.joined(separator: " ")
         }
 
@@ -96,8 +96,8 @@ struct SideEffectTests {
         func policies(vhost: String?) -> [PolicyInfo] { policyList }
 
         /// The sentences that the confirmation of a change has for its side effects.
-        func says(_ mutation: Mutation) async throws -> [String] {
-            try await mutation.order.readConsequences(self).get().effects.sentences
+        func says(_ consoleOrder: ConsoleOrder) async throws -> [String] {
+            try await consoleOrder.order.readConsequences(self).get().effects.sentences
         }
     }
 
@@ -149,7 +149,7 @@ struct SideEffectTests {
         return exchange
     }
 
-    private func deletion(_ name: String) -> Mutation { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
+    private func deletion(_ name: String) -> ConsoleOrder { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
 
     private func policy(named name: String = "cap", priority: Int = 0, _ definition: [String: JSONValue]) -> PolicyInfo
     {
@@ -167,7 +167,7 @@ struct SideEffectTests {
             $0.messages = 70
         }
         let broker = Broker(queueList: [jobs], policyList: [policy(settings)])
-        func adding(_ more: [String: JSONValue]) -> Change { .setPolicy(policy(settings.merging(more) { $1 })) }
+        func adding(_ more: [String: JSONValue]) -> BrokerOperation { .setPolicy(policy(settings.merging(more) { $1 })) }
         let endings = [
             adding(["dead-letter-strategy": "at-most-once"]), adding(["overflow": "drop-head"]),
             .clearPolicy(id("cap"), isOperator: false),
@@ -308,8 +308,8 @@ struct SideEffectTests {
         let broker = Broker(
             queueList: [queue("orders-0") { $0.type = "stream" }], exchangeList: [exchange("orders", "direct")],
             bindingList: [binding])
-        for mutation in [deletion("orders-0"), .unbind(binding), .deleteExchange(id("orders"))] {
-            let first = try await broker.says(mutation).first
+        for consoleOrder in [deletion("orders-0"), .unbind(binding), .deleteExchange(id("orders"))] {
+            let first = try await broker.says(consoleOrder).first
             #expect(first?.hasPrefix("The super stream orders loses partitions: orders-0.") == true)
         }
     }
@@ -335,7 +335,7 @@ struct SideEffectTests {
             $0.policy = "cap"
             $0.effectivePolicyDefinition = ["max-length": 20]
         }
-        let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
+        let publish = ConsoleOrder.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
         let drop = ["A length limit drops 1 message from the head of jobs."]
         #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
         #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
@@ -405,7 +405,7 @@ struct SideEffectTests {
         reprioritised.priority = 1
         let limits = PolicyInfo(
             vhost: "/", name: "limits", pattern: "", appliesTo: "all", definition: ["max-length": 5])
-        let changes: [Change] = [
+        let changes: [BrokerOperation] = [
             .restartLink(id("exchange events from far")), .setPolicy(reprioritised),
             .clearPolicy(id("federate"), isOperator: false), .set(.operatorPolicy(limits)),
             .setParameter(
@@ -444,10 +444,10 @@ struct SideEffectTests {
     @Test("a change names the shovels that it affects, and no others")
     func shovels() async throws {
         let binding = BindingInfo(vhost: "/", source: "events", destination: "other")
-        let delete = Change.deleteQueue(id("jobs"))
-        let restart = Change.restartShovel(id("s"))
+        let delete = BrokerOperation.deleteQueue(id("jobs"))
+        let restart = BrokerOperation.restartShovel(id("s"))
         let unconfirmed = shovel(["src-queue": "jobs", "ack-mode": "on-publish"]).value
-        let cases: [([String: JSONValue], Change, String?)] = [
+        let cases: [([String: JSONValue], BrokerOperation, String?)] = [
             (["dest-queue": "jobs"], delete, "It will keep running and drop every message."),
             (["dest-queue": "jobs", "dest-protocol": "local"], delete, "will stop moving messages"),
             (["dest-address": "/queues/jobs", "dest-protocol": "amqp10"], delete, "will declare jobs again"),

@@ -206,11 +206,11 @@ func spreadMirrored() async throws {
         ("3.13.7", [mirroring], true), ("3.13.7", [], false), ("4.0.5", [mirroring], false),
     ] as [(String, [PolicyInfo], Bool)] {
         var state = try Fixture.console(panel: .nodes)
-        guard case .reread(let ticket, let mutation)? = state.press(["B"]).first else {
+        guard case .reread(let ticket, let consoleOrder)? = state.press(["B"]).first else {
             Issue.record("nothing was read")
             return
         }
-        let read = await mutation.order.readConsequences(FixtureEndpoint(version: version, policyList: policies))
+        let read = await consoleOrder.order.readConsequences(FixtureEndpoint(version: version, policyList: policies))
         _ = state.update(.reread(ticket, read), at: state.now)
         #expect(state.lines.contains { $0.contains("rabbitmq-queues rebalance quorum") } == isRefused)
         #expect(state.press([.tab, .enter]).contains(.perform(.rebalance)) != isRefused)

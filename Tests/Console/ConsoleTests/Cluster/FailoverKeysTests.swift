@@ -199,11 +199,11 @@ func faultMenu() throws {
     #expect(state.lines.contains { $0.contains("Fault: ‹ warren3 ›") })
     #expect(state.press([.left]).isEmpty)
     effects = state.press(["c"])
-    guard case .reread(let ticket, let mutation)? = effects.first else {
+    guard case .reread(let ticket, let consoleOrder)? = effects.first else {
         Issue.record("nothing was read: \(effects)")
         return
     }
-    #expect(mutation == .inject(.node("warren2", .crash)))
+    #expect(consoleOrder == .inject(.node("warren2", .crash)))
     let reading = FailoverFixture.cluster(state)
     _ = state.update(.reread(ticket, .success(.injecting(.node("warren2", .crash), reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
@@ -257,13 +257,13 @@ func quickFault() throws {
     var state = try FailoverFixture.console(now: 9_750, panel: .nodes)
     _ = state.press(["j"])
     let effects = state.press(["f", "c", .tab, .enter], every: .milliseconds(50))
-    let read = effects.compactMap { if case .reread(_, let mutation) = $0 { mutation } else { nil } }
+    let read = effects.compactMap { if case .reread(_, let consoleOrder) = $0 { consoleOrder } else { nil } }
     #expect(read == [.inject(.node("warren2", .crash))])
     guard let confirmation = state.dialog as? ConfirmDialog else {
         Issue.record("the question is gone")
         return
     }
-    #expect(confirmation.mutation.target.name == "warren2" && confirmation.focus == .confirm)
+    #expect(confirmation.consoleOrder.target.name == "warren2" && confirmation.focus == .confirm)
 }
 
 @Test("what the menu of faults cannot do now says why")
@@ -277,11 +277,11 @@ func barredChoice() throws {
 func restartKey() throws {
     var state = try FailoverFixture.console()
     let effects = state.press(["r"])
-    guard case .reread(_, let mutation)? = effects.first else {
+    guard case .reread(_, let consoleOrder)? = effects.first else {
         Issue.record("nothing was read")
         return
     }
-    #expect(mutation == .inject(.node("warren2", .restart)))
+    #expect(consoleOrder == .inject(.node("warren2", .restart)))
     var calm = try FailoverFixture.console(now: 9_750)
     #expect(calm.press(["r"]).isEmpty)
     #expect(calm.status?.text == "restart: all nodes are up and all links work")
@@ -311,11 +311,11 @@ func barredFaults() throws {
 func faultCommand(panel: PanelID) throws {
     var state = try FailoverFixture.console(now: 9_750)
     _ = state.show(panel) + state.update(.tick, at: state.now)
-    guard case .reread(_, let mutation)? = type(":fault crash warren2", in: &state).first else {
+    guard case .reread(_, let consoleOrder)? = type(":fault crash warren2", in: &state).first else {
         Issue.record("nothing was read")
         return
     }
-    #expect(mutation == .inject(.node("warren2", .crash)))
+    #expect(consoleOrder == .inject(.node("warren2", .crash)))
     #expect(try Command.parse("fault cut warren1 warren3") == .fault(.link("warren1", "warren3", .cut)))
     for wrong in ["fault explode warren1", "fault cut warren1", "fault cut warren1 warren1", "fault crash"] {
         #expect(throws: CommandError.self) { _ = try Command.parse(wrong) }
@@ -389,11 +389,11 @@ func faultMenuOfDeadNode() throws {
     var state = try FailoverFixture.console()
     _ = state.press(["f"])
     #expect(state.lines.contains { $0.contains("Fault: ‹ warren2 ›  crashed") })
-    guard case .reread(_, let mutation)? = state.press([.enter]).first else {
+    guard case .reread(_, let consoleOrder)? = state.press([.enter]).first else {
         Issue.record("nothing was asked")
         return
     }
-    #expect(mutation == .inject(.node("warren2", .restart)))
+    #expect(consoleOrder == .inject(.node("warren2", .restart)))
 }
 
 @Test("a panel that is opened shows at once what came while another was open")

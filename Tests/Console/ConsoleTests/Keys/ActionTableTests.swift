@@ -119,5 +119,5 @@ func panelMenu() throws {
         Issue.record("the key of the menu did nothing")
         return
     }
-    #expect(confirmation.mutation == .purgeQueue(QueueID(vhost: "/", name: "invoices")))
+    #expect(confirmation.consoleOrder == .purgeQueue(QueueID(vhost: "/", name: "invoices")))
 }

@@ -231,7 +231,7 @@ struct ActionCheck {
     }
 
     private mutating func checkConfirmation() {
-        var mutation: Mutation?
+        var consoleOrder: ConsoleOrder?
         let selecting: [Key] =
             switch action {
             // The first exchange is the default exchange, which cannot be deleted.
@@ -240,17 +240,18 @@ struct ActionCheck {
             case .convert: ["g", "j", "j", "j"]
             default: []
             }
-        for case .reread(_, let read) in press(after: selecting) { mutation = read }
+        for case .reread(_, let read) in press(after: selecting) { consoleOrder = read }
         let queue = QueueID(vhost: "/", name: "invoices")
         switch action {
         case .convert:
             #expect(
-                mutation == .convert(Conversion.order(for: QueueID(vhost: "/", name: "payments"), safetyCopies: nil)))
-        case .purgeQueue: #expect(mutation == .purgeQueue(queue))
-        case .deleteQueue: #expect(mutation == .deleteQueue(queue, ifEmpty: false, ifUnused: false))
-        case .deleteExchange: #expect(mutation == .deleteExchange(ObjectID(vhost: "/", name: "audit")))
-        case .clearPolicy: #expect(mutation == .clearPolicy(ObjectID(vhost: "/", name: "mirrored")))
-        default: #expect(mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
+                consoleOrder
+                    == .convert(Conversion.order(for: QueueID(vhost: "/", name: "payments"), safetyCopies: nil)))
+        case .purgeQueue: #expect(consoleOrder == .purgeQueue(queue))
+        case .deleteQueue: #expect(consoleOrder == .deleteQueue(queue, ifEmpty: false, ifUnused: false))
+        case .deleteExchange: #expect(consoleOrder == .deleteExchange(ObjectID(vhost: "/", name: "audit")))
+        case .clearPolicy: #expect(consoleOrder == .clearPolicy(ObjectID(vhost: "/", name: "mirrored")))
+        default: #expect(consoleOrder == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
         }
         guard state.dialog is ConfirmDialog else {
             Issue.record("no confirmation for \(action)")

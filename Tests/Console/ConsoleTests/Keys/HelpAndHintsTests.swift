@@ -82,11 +82,11 @@ private func yes() throws {
     state.askToPurge(ready: 20_000)
     #expect(!state.press(["y"]).sendsChange && (state.dialog as? ConfirmDialog)?.typedName.text == "y")
 
-    let purge = [Mutation.purgeQueue(QueueID(vhost: "/", name: "a"))]
+    let purge = [ConsoleOrder.purgeQueue(QueueID(vhost: "/", name: "a"))]
     for (reason, time, outcome) in [(nil, 300, .confirmed), (nil, 299, .stays), ("Many", 300, .stays)]
         as [(String?, Int, ConfirmDialog.Outcome)]
     {
-        let variant = BulkDialog.Variant(mutations: purge, typingReason: reason) { _ in [] }
+        let variant = BulkDialog.Variant(consoleOrders: purge, typingReason: reason) { _ in [] }
         var bulk = BulkDialog("Purge?", button: "Purge", variant, at: .zero)
         #expect(bulk.press("y", at: .milliseconds(time)) == outcome)
     }

@@ -108,5 +108,5 @@ func spaceKeepsCopy() throws {
     dialog.recordLookup(.success(BlastRadius { _ in [] }))
     let outcome = dialog.press(" ", at: .seconds(1))
     #expect(outcome == .stays)
-    #expect(dialog.options.map(\.isOn) == [true] && dialog.mutation.usesAMQP)
+    #expect(dialog.options.map(\.isOn) == [true] && dialog.consoleOrder.usesAMQP)
 }

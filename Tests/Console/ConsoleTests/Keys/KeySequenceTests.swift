@@ -207,7 +207,7 @@ func classicQueue() {
         var form = Form.declareQueue(vhost: "/", endpoint: endpoint, at: .zero)
         form.fields[0] = .text(FieldKey("name"), "jobs")
         _ = form.pressed(.enter, at: .seconds(1))
-        let declare = Mutation.declareQueue(
+        let declare = ConsoleOrder.declareQueue(
             QueueID(vhost: "/", name: "jobs"), QueueSettings(type: type.map(QueueType.init(rawValue:))))
         #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
@@ -224,7 +224,7 @@ func defaultType() {
         form.fields[0] = .text(FieldKey("name"), "jobs")
         form.fields[2] = .choice(FieldKey("type"), ["classic"])
         _ = form.pressed(.enter, at: .seconds(1))
-        let declare = Mutation.declareQueue(
+        let declare = ConsoleOrder.declareQueue(
             QueueID(vhost: vhost, name: "jobs"), QueueSettings(type: type.map(QueueType.init(rawValue:))))
         #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
@@ -232,8 +232,8 @@ func defaultType() {
 
 extension Form {
     /// The change that a key sends; nil if it sends none.
-    fileprivate mutating func pressed(_ key: Key, at now: Duration) -> Mutation? {
-        if case .done(.change(let mutation)) = press(key, Fixture.monitor(), at: now) { mutation } else { nil }
+    fileprivate mutating func pressed(_ key: Key, at now: Duration) -> ConsoleOrder? {
+        if case .done(.change(let consoleOrder)) = press(key, Fixture.monitor(), at: now) { consoleOrder } else { nil }
     }
 }
 

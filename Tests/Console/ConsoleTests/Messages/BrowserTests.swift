@@ -17,8 +17,8 @@ private typealias Given = TailFixture
 private func typed(_ text: String) -> [Key] { text.map(Key.character) }
 
 extension [Effect] {
-    fileprivate var performed: Mutation? {
-        lazy.compactMap { if case .perform(let mutation) = $0 { mutation } else { nil } }.first
+    fileprivate var performed: ConsoleOrder? {
+        lazy.compactMap { if case .perform(let consoleOrder) = $0 { consoleOrder } else { nil } }.first
     }
     fileprivate var order: MoveOrder? { performed?.request as? MoveOrder }
 }
@@ -28,9 +28,9 @@ extension ConsoleState {
     fileprivate mutating func read(_ effects: [Effect], _ queue: QueueInfo, version: String = "4.3.6") async -> [Effect]
     {
         var next: [Effect] = []
-        for case .reread(let ticket, let mutation) in effects {
+        for case .reread(let ticket, let consoleOrder) in effects {
             let endpoint = FixtureEndpoint(version: version, readable: [queue], queueList: [queue])
-            next += update(.reread(ticket, await mutation.order.readConsequences(endpoint)), at: now)
+            next += update(.reread(ticket, await consoleOrder.order.readConsequences(endpoint)), at: now)
         }
         return next
     }
@@ -70,13 +70,13 @@ struct BrowserTests {
         var state = try Given.browser()
         _ = state.press(["j"])
         let effects = state.submit(after: [.tab, "M"])
-        let mutation = try #require(effects.performed)
+        let consoleOrder = try #require(effects.performed)
         let order = try #require(effects.order)
         #expect(order.target == .origin && !order.keeps && order.listed.map(\.tag) == [1, 3, 5, 7, 9, 11])
         var tally = MoveTally()
         tally.moved = 6
         tally.gone = [1, 3, 5, 7, 9, 11]
-        _ = state.update(.performed(mutation, .success(.moved(tally, by: order))), at: state.now)
+        _ = state.update(.performed(consoleOrder, .success(.moved(tally, by: order))), at: state.now)
         #expect(state.feed?.log.groups.map(\.count) == [4, 2] && state.shows("6 removed"))
     }
 
@@ -177,20 +177,20 @@ struct BrowserTests {
         hold.waiting = 30
         hold.isReading = false
         let ticket = try #require(state.feed).ticket
-        for case .reread(let reading, let mutation) in state.update(.read(.holds(ticket, hold)), at: state.now) {
+        for case .reread(let reading, let consoleOrder) in state.update(.read(.holds(ticket, hold)), at: state.now) {
             _ = state.update(
-                .reread(reading, await mutation.order.readConsequences(FixtureEndpoint(queueList: queues))),
+                .reread(reading, await consoleOrder.order.readConsequences(FixtureEndpoint(queueList: queues))),
                 at: state.now)
         }
         for text in ["6 to orders.eu", "4 to mail", "2 stay: their headers", "up to 30 more"] {
             #expect(state.shows(text), "\(text)")
         }
         let effects = state.press(["y"])
-        let mutation = try #require(effects.performed)
+        let consoleOrder = try #require(effects.performed)
         let order = try #require(effects.order)
         #expect(order.listed.count == 12 && order.remainder == 30)
         #expect(
-            state.update(.performed(mutation, .success(.moved(MoveTally(), by: order))), at: state.now).contains(
+            state.update(.performed(consoleOrder, .success(.moved(MoveTally(), by: order))), at: state.now).contains(
                 .read(.stop(ticket))))
     }
 
@@ -333,12 +333,12 @@ struct BrowserTests {
             state.prose.contains(
                 "will be saved to a copy, about 23M plus their headers: \(state.newCopiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
-        let mutation = try #require(effects.performed)
+        let consoleOrder = try #require(effects.performed)
         let order = try #require(effects.order)
         guard case .file(let path) = order.target else { throw EndpointError.malformed("\(order.target)") }
         var tally = MoveTally()
         tally.moved = 20_000
-        _ = state.update(.performed(mutation, .success(.moved(tally, by: order))), at: state.now)
+        _ = state.update(.performed(consoleOrder, .success(.moved(tally, by: order))), at: state.now)
         #expect(state.status?.text == "purge invoices: 20,000 messages saved and removed; u brings them back")
         for nextLine in [12_001, nil] {
             _ = await state.read(state.press(["u"]), queue)

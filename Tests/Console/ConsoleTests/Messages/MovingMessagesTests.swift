@@ -157,7 +157,7 @@ struct MovingMessagesTests {
         let folder = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: folder) }
         let log = ActionLog(file: folder.appending(path: "actions.jsonl"))
-        let move = Mutation.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
+        let move = ConsoleOrder.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
         let interrupted = ActionRecord(move.order, endpoint: "here", time: Date(timeIntervalSince1970: 0))
         var finished = ActionRecord(move.order, endpoint: "there", time: Date(timeIntervalSince1970: 1))
         try log.append(interrupted)
@@ -173,7 +173,7 @@ struct MovingMessagesTests {
         defer { try? FileManager.default.removeItem(at: folder) }
         let log = ActionLog(file: folder.appending(path: "actions.jsonl"))
         #expect(try log.claimInterruptedMoves().isEmpty)
-        let move = Mutation.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
+        let move = ConsoleOrder.move(MoveOrder(from: Self.invoices, to: .queue("attic"), count: 5))
         var record = ActionRecord(move.order, endpoint: "here", time: Date(timeIntervalSince1970: 0))
         // This process is alive, so its move may still run.
         record.process = getppid()

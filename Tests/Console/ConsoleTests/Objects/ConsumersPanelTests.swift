@@ -73,7 +73,7 @@ struct ConsumersPanelTests {
         #expect(state.list.opened == .queue(QueueID(vhost: "/", name: "orders.eu")))
         _ = state.press([.escape, "x"])
         guard let dialog = state.dialog as? ConfirmDialog else { throw Failure.noDialog }
-        #expect(dialog.mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
+        #expect(dialog.consoleOrder == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
     }
 
     private enum Failure: Error { case noDialog }

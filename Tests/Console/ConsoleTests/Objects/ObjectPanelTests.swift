@@ -14,9 +14,9 @@ private func open(_ panel: PanelID, _ change: (inout MonitorState) -> Void = { _
     try Fixture.console(monitor: Fixture.objects(change), panel: panel)
 }
 
-/// The mutation to perform among the effects.
-private func performed(_ effects: [Effect]) -> Mutation? {
-    for case .perform(let mutation) in effects { return mutation }
+/// The order to perform among the effects.
+private func performed(_ effects: [Effect]) -> ConsoleOrder? {
+    for case .perform(let consoleOrder) in effects { return consoleOrder }
     return nil
 }
 
@@ -210,9 +210,9 @@ func publishing() throws {
     for key in "a=1 b=x" { _ = state.press([.character(key)]) }
     let asked = state.press([.enter])
     let effects = state.answer(asked)
-    let mutation = try #require(performed(effects))
-    let exchange = mutation.target
-    let message = try #require(mutation.request as? OutgoingMessage)
+    let consoleOrder = try #require(performed(effects))
+    let exchange = consoleOrder.target
+    let message = try #require(consoleOrder.request as? OutgoingMessage)
     #expect(exchange == ObjectID(vhost: "/", name: "") && message.routingKey == "invoices")
     #expect(message.payload == Array("hello".utf8))
     #expect(message.properties["headers"] == .object(["a": 1, "b": "x"]))
@@ -224,14 +224,14 @@ func publishing() throws {
 @Test("closing a connection from its channel asks with what is lost")
 func closing() throws {
     var state = try open(.channels)
-    guard case .reread(let ticket, let mutation)? = state.press(["j", "x"]).first else {
+    guard case .reread(let ticket, let consoleOrder)? = state.press(["j", "x"]).first else {
         Issue.record("nothing was read again")
         return
     }
-    #expect(mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
+    #expect(consoleOrder == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
     _ = state.update(.reread(ticket, .success(.closing(Fixture.connections[0]))), at: state.now)
     #expect(state.lines.contains { $0.contains("order-taker at 10.0.4.17:50112 (user orders) loses 2") })
-    #expect(performed(state.press([.tab, .enter])) == mutation)
+    #expect(performed(state.press([.tab, .enter])) == consoleOrder)
 }
 
 @Test("a read-only console bars every change")

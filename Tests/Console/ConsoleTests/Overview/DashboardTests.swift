@@ -122,11 +122,11 @@ struct DashboardTests {
         _ = state.press([.tab, "j", "j"])
         state.receive(at: 62) { $0.queues.value?.items.removeAll { $0.name == "payments" } }
         _ = state.press(["p"])
-        #expect((state.dialog as? ConfirmDialog)?.mutation == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
+        #expect((state.dialog as? ConfirmDialog)?.consoleOrder == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
         _ = state.press([.escape, .backTab, "c"])
         state.enter(text: "new")
-        for case .perform(let mutation) in state.pressAndCheck([.enter]) {
-            _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
+        for case .perform(let consoleOrder) in state.pressAndCheck([.enter]) {
+            _ = state.update(.performed(consoleOrder, .success(.accepted)), at: state.now)
         }
         #expect(state.targetQueue?.name == "new", "before the broker lists the queue")
         var unlisted = state
@@ -146,7 +146,7 @@ struct DashboardTests {
                 "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready; oldest ≥4m >4m x close",
             ])
         _ = state.press(["j", "x"])
-        #expect((state.dialog as? ConfirmDialog)?.mutation.target.name == Fixture.channels[2].connectionName)
+        #expect((state.dialog as? ConfirmDialog)?.consoleOrder.target.name == Fixture.channels[2].connectionName)
         let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
         #expect(barred.box(.attention)[1].hasSuffix(">4m"))
     }

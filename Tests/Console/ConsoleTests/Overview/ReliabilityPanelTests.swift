@@ -42,9 +42,9 @@ extension Fixture {
     /// The Drills panel after its first drill.
     static func drilled(_ size: Size) throws -> ConsoleState {
         var state = try console(columns: size.columns, rows: size.rows, panel: .drills)
-        for case .perform(let mutation) in state.press(["D"]) {
+        for case .perform(let consoleOrder) in state.press(["D"]) {
             _ = state.update(.storeDrillReport(drillReport), at: state.now)
-            _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
+            _ = state.update(.performed(consoleOrder, .success(.accepted)), at: state.now)
         }
         return state
     }

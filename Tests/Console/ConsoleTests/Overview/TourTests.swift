@@ -79,7 +79,7 @@ private struct Tourist {
     }
 
     private mutating func carryOut(_ effects: [Effect]) throws {
-        for case .perform(let mutation) in effects { perform(mutation) }
+        for case .perform(let consoleOrder) in effects { perform(consoleOrder) }
         var next = state.answer(effects)
         if let feed = state.feed, feed.isActive, feed.hold == nil {
             next += try state.hold((0..<deadLetters).map(TailFixture.deadLetter))
@@ -87,20 +87,20 @@ private struct Tourist {
         if !next.isEmpty { try carryOut(next) }
     }
 
-    private mutating func perform(_ mutation: Mutation) {
+    private mutating func perform(_ consoleOrder: ConsoleOrder) {
         // A reading lasts until its messages are put back.
-        guard mutation.words.verb != "read" else { return }
-        changes.append("\(mutation.words.verb) \(mutation.target.name)")
-        var result = mutation.words.verb == "purge" ? MutationResult.removed(3_000) : .accepted
-        if let order = mutation.request as? MoveOrder, order.target == .origin {
+        guard consoleOrder.words.verb != "read" else { return }
+        changes.append("\(consoleOrder.words.verb) \(consoleOrder.target.name)")
+        var result = consoleOrder.words.verb == "purge" ? OrderResult.removed(3_000) : .accepted
+        if let order = consoleOrder.request as? MoveOrder, order.target == .origin {
             var tally = MoveTally()
             tally.moved = deadLetters
             deadLetters = 0
             result = .moved(tally, by: order)
         }
-        isFreed = isFreed || mutation.words.verb == "close"
-        isCrashed = mutation.words.verb == "crash"
-        _ = state.update(.performed(mutation, .success(result)), at: state.now)
+        isFreed = isFreed || consoleOrder.words.verb == "close"
+        isCrashed = consoleOrder.words.verb == "crash"
+        _ = state.update(.performed(consoleOrder, .success(result)), at: state.now)
         poll()
     }
 }

@@ -103,13 +103,13 @@ extension ConsoleState {
 extension ActionCheck {
     /// The first item of each panel can be restarted or enabled.
     mutating func checkPlugins() {
-        let expected: [Action: Mutation] = [
+        let expected: [Action: ConsoleOrder] = [
             .restartShovel: .restartShovel(ObjectID(vhost: "/", name: "archive")),
             .restartLink: .restartLink(ObjectID(vhost: "/", name: "queue mail from up")),
             .fixForUpgrade: .enableFlag("detailed_queues_endpoint"),
         ]
         let asked = press(after: action == .fixForUpgrade ? ["j"] : []).compactMap {
-            if case .reread(_, let mutation) = $0 { mutation } else { nil }
+            if case .reread(_, let consoleOrder) = $0 { consoleOrder } else { nil }
         }
         #expect(asked == [expected[action]])
     }

@@ -28,8 +28,8 @@ extension Effect {
 
 extension ActionRecord {
     /// The record of a change that has ended.
-    init(_ mutation: Mutation, endpoint: String, time: Date, result: Result<MutationResult, EndpointError>) {
-        self.init(mutation.order, endpoint: endpoint, time: time)
+    init(_ consoleOrder: ConsoleOrder, endpoint: String, time: Date, result: Result<OrderResult, EndpointError>) {
+        self.init(consoleOrder.order, endpoint: endpoint, time: time)
         end(with: result, at: time)
     }
 }

@@ -117,7 +117,7 @@ private struct TopologyRun {
             try await take(step)
             try await compare()
         }
-        let deletion = Mutation.deleteVhost(topology.vhost)
+        let deletion = ConsoleOrder.deleteVhost(topology.vhost)
         let words = try await deletion.order.readConsequences(endpoint).get().describe("")
         try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
@@ -163,20 +163,21 @@ private struct TopologyRun {
     /// refused, which it may be only for a name without a URL, or if `mayFail`.
     @discardableResult
     private mutating func change(
-        _ mutation: Mutation, on names: [String] = [], mayFail: Bool = false
-    ) async throws -> (result: MutationResult, radius: BlastRadius)? {
-        history.append("\(mutation.words.verb) \(mutation.words.noun) \(mutation.words.title) \(mutation.logged)")
+        _ consoleOrder: ConsoleOrder, on names: [String] = [], mayFail: Bool = false
+    ) async throws -> (result: OrderResult, radius: BlastRadius)? {
+        history.append(
+            "\(consoleOrder.words.verb) \(consoleOrder.words.noun) \(consoleOrder.words.title) \(consoleOrder.logged)")
         // The keys for an exclusive queue are grey.
         if names.contains(where: { expected.queues[$0]?.isExclusive == true }) { return nil }
         let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
             let radius = try await reread { () throws(EndpointError) in
-                try await mutation.order.readConsequences(endpoint).get()
+                try await consoleOrder.order.readConsequences(endpoint).get()
             }
             history += radius.effects.sentences
-            let result = try await mutation.order.run(context).get()
+            let result = try await consoleOrder.order.run(context).get()
             expected.apply(radius.effects)
-            made["\(mutation.words.verb) \(mutation.words.noun)", default: 0] += 1
+            made["\(consoleOrder.words.verb) \(consoleOrder.words.noun)", default: 0] += 1
             if radius.effects != .empty { made["with side effects", default: 0] += 1 }
             return (result, radius)
         } catch {
@@ -300,9 +301,9 @@ private struct TopologyRun {
             let target =
                 rng.pick([.nowhere, .file(folder.path + "/saved"), other.map(MoveOrder.Target.queue) ?? .nowhere])
                 ?? .nowhere
-            let mutation: Mutation =
+            let consoleOrder: ConsoleOrder =
                 target == .nowhere ? .drop(choice) : .move(choice.order(to: target, keeps: false), heldBy: ticket)
-            if case .moved(let tally, _)? = try await change(mutation, mayFail: true)?.result {
+            if case .moved(let tally, _)? = try await change(consoleOrder, mayFail: true)?.result {
                 expected.add(-tally.moved, to: queue)
                 if case .queue(let name) = target { expected.add(tally.moved, to: name) }
             }
@@ -315,19 +316,19 @@ private struct TopologyRun {
     private mutating func keepCopy(of queue: String, deletes: Bool) async throws {
         guard let counts = expected.queues[queue], !counts.isExclusive, ![".", ".."].contains(queue) else { return }
         let copy = QueueCopy(queue: id(queue), path: "\(folder.path)/\(deletes)", notes: folder.path)
-        let offer: Mutation =
+        let offer: ConsoleOrder =
             deletes
             ? .deleteQueue(id(queue), ifEmpty: false, ifUnused: false, copy: copy) : .purgeQueue(id(queue), copy: copy)
-        let mutation = try #require(offer.options.last).toggled()
+        let consoleOrder = try #require(offer.options.last).toggled()
         let before = expected
-        guard let (result, radius) = try await change(mutation), case .moved(let tally, let order) = result else {
+        guard let (result, radius) = try await change(consoleOrder), case .moved(let tally, let order) = result else {
             return
         }
         history.append(tally.summary(for: order))
         if deletes, tally.problem == nil { return expected.remove(queue: queue) }
         expected = before
         expected.add(-tally.moved, to: queue)
-        guard tally.moved > 0, !deletes, let restore = radius.undo?.mutations.last else { return }
+        guard tally.moved > 0, !deletes, let restore = radius.undo?.consoleOrders.last else { return }
         try await compare()
         if case .moved(let back, _)? = try await change(restore, mayFail: true)?.result {
             expected.add(back.moved, to: queue)
@@ -336,14 +337,14 @@ private struct TopologyRun {
 
     private mutating func delete(_ queue: String, undoes: Bool) async throws {
         let before = expected
-        let deletion = Mutation.deleteQueue(id(queue), ifEmpty: false, ifUnused: false)
+        let deletion = ConsoleOrder.deleteQueue(id(queue), ifEmpty: false, ifUnused: false)
         guard let radius = try await change(deletion, on: [queue])?.radius else { return }
         expected.remove(queue: queue)
         guard undoes, let undo = radius.undo else { return }
         let names = [queue] + radius.effects.bindings.flatMap { [$0.source, $0.destination] }
         guard Set(names).isDisjoint(with: [".", ".."]) else { return }
         try await compare()
-        for step in undo.mutations { try await change(step) }
+        for step in undo.consoleOrders { try await change(step) }
         expected.exchanges = before.exchanges
         expected.bindings = before.bindings
         expected.queues[queue] = VhostContents.Queue()
@@ -354,9 +355,9 @@ private struct TopologyRun {
         let free = expected.queues.filter { !$1.isExclusive && ![".", ".."].contains($0) }.keys.sorted()
         let marked = free.shuffled(using: &rng).prefix(2).map(id)
         history.append("delete \(marked)")
-        expected.apply(try await SideEffects.read(marked.map(Change.deleteQueue), at: endpoint))
+        expected.apply(try await SideEffects.read(marked.map(BrokerOperation.deleteQueue), at: endpoint))
         for queue in marked {
-            _ = try await Mutation.deleteQueue(queue, ifEmpty: false, ifUnused: false).order.run(context).get()
+            _ = try await ConsoleOrder.deleteQueue(queue, ifEmpty: false, ifUnused: false).order.run(context).get()
             expected.remove(queue: queue.name)
         }
     }
@@ -378,7 +379,7 @@ private struct TopologyRun {
         policy.isOperator = step == .setOperatorPolicy
         try await change(.setPolicy(policy))
         expected.policies.insert(policy)
-        try require(await Mutation.setPolicy(policy).order.isDone(at: endpoint) == true, "the policy does not show")
+        try require(await ConsoleOrder.setPolicy(policy).order.isDone(at: endpoint) == true, "the policy does not show")
     }
 
     /// The change itself ends the client's consumers, and returns their messages.

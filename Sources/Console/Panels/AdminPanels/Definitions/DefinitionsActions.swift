@@ -54,13 +54,13 @@ extension DefinitionsPanel {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Writes the definitions of the broker, or of one vhost, to a new file. It changes nothing on the broker, but is a
-    /// mutation so that it appears in the action log: the file holds password hashes.
-    static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
-        Mutation(
+    /// order so that it appears in the action log: the file holds password hashes.
+    static func exportDefinitions(to path: String, vhost: String?) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
-            target: ObjectID(vhost: vhost ?? "", name: path), changes: [],
+            target: ObjectID(vhost: vhost ?? "", name: path), operations: [],
             perform: { context throws(EndpointError) in
                 try await DefinitionsSource.read(context.endpoint, vhost: vhost).write(file: path)
                 return .accepted
@@ -86,10 +86,10 @@ extension Mutation {
     static func compare(
         with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
         read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
-    ) -> Mutation {
-        Mutation(
+    ) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
-            target: ObjectID(vhost: vhost ?? "", name: name), changes: [],
+            target: ObjectID(vhost: vhost ?? "", name: name), operations: [],
             perform: { context throws(EndpointError) in
                 let source = try await read(context.console)
                 let request = DefinitionsComparison.Request(
@@ -108,15 +108,15 @@ extension Mutation {
             })
     }
 
-    static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> Mutation {
-        var mutation = Mutation(.importDefinitions(comparison, isFiltered: isFiltered))
-        mutation.didEnd = { state, result in effectsAfterImport(result, sentCount: comparison.sentCount, state) }
-        return mutation
+    static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> ConsoleOrder {
+        var consoleOrder = ConsoleOrder(.importDefinitions(comparison, isFiltered: isFiltered))
+        consoleOrder.didEnd = { state, result in effectsAfterImport(result, sentCount: comparison.sentCount, state) }
+        return consoleOrder
     }
 
     /// Reports the result of an import, and replaces or clears the comparison that the import has made obsolete.
     private static func effectsAfterImport(
-        _ result: Result<MutationResult, EndpointError>, sentCount: Int, _ state: any PanelContext
+        _ result: Result<OrderResult, EndpointError>, sentCount: Int, _ state: any PanelContext
     ) -> [PanelEffect] {
         switch result {
         case .success(.compared(let newComparison)):

@@ -66,17 +66,17 @@ extension Action {
         run: { state in state.act(on: state.list.target) { [.confirm(.restartLink($0.id))] } })
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Restarts a federation link on the node that runs it at that moment.
-    package static func restartLink(_ id: ObjectID) -> Mutation {
+    package static func restartLink(_ id: ObjectID) -> ConsoleOrder {
         @Sendable func readLink(_ endpoint: any Inspecting) async throws(EndpointError) -> FederationLink {
             let links = try await endpoint.forwarding().federationLinks().distinct
             if let link = links.first(where: { $0.ref.id == id }) { return link }
             throw .notFound("the link of \(id.name) in vhost '\(id.vhost)'")
         }
-        return Mutation(
+        return ConsoleOrder(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
-            target: id, changes: [.restartLink(id)],
+            target: id, operations: [.restartLink(id)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let link = try await readLink(endpoint)
                 return BlastRadius { age in

@@ -33,13 +33,13 @@ extension PanelContext {
     fileprivate var targetParameter: ListedParameter? { list.target.flatMap(monitor.parameter) }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Sets a parameter. `shown` is the value that the form began with; nil for a new parameter.
-    static func setParameter(_ editedParameter: ListedParameter, shown: JSONValue?) -> Mutation {
-        Mutation(
+    static func setParameter(_ editedParameter: ListedParameter, shown: JSONValue?) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "set", inProgress: "Setting", noun: "parameter", title: editedParameter.name),
             target: editedParameter.id,
-            changes: [
+            operations: [
                 .setParameter(editedParameter.id, component: editedParameter.component, value: editedParameter.value)
             ],
             logged: ["component": .string(editedParameter.component), "value": editedParameter.hidingPasswords.value],
@@ -73,11 +73,11 @@ extension Mutation {
         }
     }
 
-    static func clearParameter(_ parameter: ListedParameter) -> Mutation {
-        Mutation(
+    static func clearParameter(_ parameter: ListedParameter) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "parameter", title: parameter.name),
             target: parameter.id,
-            changes: [.clearParameter(parameter.id, component: parameter.component)],
+            operations: [.clearParameter(parameter.id, component: parameter.component)],
             logged: ["component": .string(parameter.component)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await blastRadius(ofClearing: parameter, at: endpoint)

@@ -103,8 +103,8 @@ extension PanelContext {
     }
 }
 
-extension Mutation {
-    static func setPermission(_ permission: PermissionInfo) -> Mutation {
+extension ConsoleOrder {
+    static func setPermission(_ permission: PermissionInfo) -> ConsoleOrder {
         set(
             .permission(permission), "permission",
             logged: [
@@ -113,7 +113,7 @@ extension Mutation {
             ])
     }
 
-    static func setTopicPermission(_ permission: TopicPermissionInfo) -> Mutation {
+    static func setTopicPermission(_ permission: TopicPermissionInfo) -> ConsoleOrder {
         set(
             .topicPermission(permission), "topic permission",
             logged: [
@@ -123,11 +123,11 @@ extension Mutation {
     }
 
     /// Writes a permission or a topic permission. `noun` says which it is, for the screen and the action log.
-    private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> Mutation {
+    private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> ConsoleOrder {
         let id = setting.id
-        return Mutation(
+        return ConsoleOrder(
             words: Words(verb: "set", inProgress: "Setting", noun: noun, title: "\(noun) of \(id.name) in \(id.vhost)"),
-            target: ObjectID(vhost: id.vhost, name: id.name), changes: [.set(setting)], logged: logged,
+            target: ObjectID(vhost: id.vhost, name: id.name), operations: [.set(setting)], logged: logged,
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.set([setting])
                 return .accepted
@@ -135,7 +135,7 @@ extension Mutation {
     }
 
     /// Revokes a user's access to a vhost. `isLogin` says whether this console is logged in as that user.
-    static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> Mutation {
+    static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> ConsoleOrder {
         let name = cell.user.name
         let vhost = cell.vhost
         let id = Setting.ID(.permission, vhost: vhost, name: name)
@@ -151,7 +151,7 @@ extension Mutation {
     }
 
     /// Clears a topic permission. This widens the user's access, because all routing keys are then allowed.
-    static func clearTopicPermission(_ permission: TopicPermissionInfo) -> Mutation {
+    static func clearTopicPermission(_ permission: TopicPermissionInfo) -> ConsoleOrder {
         let id = Setting.topicPermission(permission).id
         let title = "topic permission of \(permission.user) on \(permission.exchange)"
         return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in

@@ -23,11 +23,11 @@ extension ShovelInfo {
     }
 }
 
-extension Mutation {
-    package static func restartShovel(_ id: ObjectID) -> Mutation {
-        Mutation(
+extension ConsoleOrder {
+    package static func restartShovel(_ id: ObjectID) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "shovel", title: id.name),
-            target: id, changes: [.restartShovel(id)],
+            target: id, operations: [.restartShovel(id)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard let shovel = try await endpoint.forwarding().shovels().first(where: { $0.ref.id == id }) else {
                     throw .notFound("shovel '\(id.name)' in vhost '\(id.vhost)'")

@@ -105,21 +105,21 @@ struct UserChange: Hashable, Sendable {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Adds or changes a user. The form asks for confirmation only if the change would lock this console out, so the
     /// confirmation's text (the blast radius) assumes that case.
-    static func setUser(_ change: UserChange) -> Mutation {
+    static func setUser(_ change: UserChange) -> ConsoleOrder {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
         logged["password"] = change.password.logged
         let user = UserInfo(name: change.name, tags: change.tags)
-        let limitChanges = change.limits.changes(as: Setting.userLimit)
-        return Mutation(
+        let limitOperations = change.limits.operations(as: Setting.userLimit)
+        return ConsoleOrder(
             words: Words(
                 verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",
                 title: change.name),
             target: ObjectID(vhost: "", name: change.name),
-            changes: [.set(.user(user))] + limitChanges, logged: logged, request: change,
+            operations: [.set(.user(user))] + limitOperations, logged: logged, request: change,
             readBlastRadius: { _, _ in
                 BlastRadius { _ in ["This console is logged in as this user."] + change.lockOutWarnings }
             },
@@ -137,8 +137,8 @@ extension Mutation {
 
     /// Deletes a user. `isLogin` says whether this console is logged in as that user, in which case the name must be
     /// typed to confirm.
-    static func deleteUser(_ name: String, isLogin: Bool) -> Mutation {
-        var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
+    static func deleteUser(_ name: String, isLogin: Bool) -> ConsoleOrder {
+        var consoleOrder = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
             let connectionsText = connections.count.counting("open connection")
@@ -154,8 +154,8 @@ extension Mutation {
                 ]
             }
         }
-        mutation.removes = .user(name)
-        return mutation
+        consoleOrder.removes = .user(name)
+        return consoleOrder
     }
 }
 

@@ -40,13 +40,13 @@ extension Form {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Adds the user, and gives it a permission that matches nothing in every vhost. RabbitMQ requires some permission
     /// in a vhost before it lists that vhost's queues to a user.
-    fileprivate static func addWatcher(_ change: UserChange) -> Mutation {
+    fileprivate static func addWatcher(_ change: UserChange) -> ConsoleOrder {
         let addUser = setUser(change)
-        return Mutation(
-            words: addUser.words, target: addUser.target, changes: addUser.changes,
+        return ConsoleOrder(
+            words: addUser.words, target: addUser.target, operations: addUser.operations,
             logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { _, new in new }, request: change,
             perform: { context throws(EndpointError) in
                 let vhosts = try await context.endpoint.vhosts()

@@ -52,19 +52,21 @@ extension PanelContext {
     fileprivate var targetVhost: ListedVhost? { list.target.flatMap { monitor.vhost(named: $0.id.name) } }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Adds or changes a vhost. If `metadata` is nil, only the vhost's limits change.
-    static func setVhost(_ name: String, _ metadata: VhostMetadata?, _ limits: LimitChanges, isNew: Bool) -> Mutation {
+    static func setVhost(_ name: String, _ metadata: VhostMetadata?, _ limits: LimitChanges, isNew: Bool)
+        -> ConsoleOrder
+    {
         var logged = limits.logged
         logged["description"] = metadata.map { .string($0.description) }
         logged["tags"] = metadata.map { .array($0.tags.map(JSONValue.string)) }
         logged["default_queue_type"] = metadata?.defaultQueueType.map(JSONValue.string)
-        let metadataChanges: [Change] = metadata.map { [.set(.vhost($0))] } ?? []
-        return Mutation(
+        let metadataOperations: [BrokerOperation] = metadata.map { [.set(.vhost($0))] } ?? []
+        return ConsoleOrder(
             words: Words(
                 verb: isNew ? "add" : "change", inProgress: isNew ? "Adding" : "Changing", noun: "vhost", title: name),
             target: ObjectID(vhost: "", name: name),
-            changes: metadataChanges + limits.changes(as: Setting.vhostLimit),
+            operations: metadataOperations + limits.operations(as: Setting.vhostLimit),
             logged: logged,
             readBlastRadius: { _, _ in
                 BlastRadius { _ in
@@ -86,10 +88,10 @@ extension Mutation {
     }
 
     /// Deletes a vhost. The user must confirm by typing its name.
-    static func deleteVhost(_ name: String) -> Mutation {
-        Mutation(
+    static func deleteVhost(_ name: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
-            target: ObjectID(vhost: "", name: name), changes: [.deleteVhost(name)],
+            target: ObjectID(vhost: "", name: name), operations: [.deleteVhost(name)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.deleteVhost(name: name)

@@ -27,9 +27,11 @@ extension Action {
         naming: .target,
         run: { state in
             let clients = state.panelType.clients(state)
-            let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
+            let changes = clients.map {
+                ConsoleOrder.closeConnection($0.connection, of: $0.name, reason: "closed by hand")
+            }
             guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
-            let closeAll = BulkDialog.Variant(mutations: changes) { _ in
+            let closeAll = BulkDialog.Variant(consoleOrders: changes) { _ in
                 [BlastRadius.closingCaveat]
             }
             var question = BulkDialog(
@@ -51,13 +53,13 @@ extension Precondition {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Closes the connection called `name`. Dialogs show the client's name, `client`, if it is given. The broker passes
     /// `reason` on to the client.
-    package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
-        Mutation(
+    package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
-            target: ObjectID(vhost: "", name: name), changes: [.closeConnection(name)],
+            target: ObjectID(vhost: "", name: name), operations: [.closeConnection(name)],
             logged: ["reason": .string(reason)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let page = try await endpoint.connections(ListRequest(nameFilter: name))
@@ -70,7 +72,7 @@ extension Mutation {
                 // If the consumers cannot be read, the result makes no promise to watch them.
                 let watch = try? await AckWatch(beforeClosing: name, at: context.endpoint)
                 try await context.endpoint.closeConnection(name: name, reason: reason)
-                return watch.map(MutationResult.closed) ?? .accepted
+                return watch.map(OrderResult.closed) ?? .accepted
             }, evidence: .targetIsGone,
             didEnd: { _, result in
                 guard case .success(.closed(let watch)) = result else { return [] }

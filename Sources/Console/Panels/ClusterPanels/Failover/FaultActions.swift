@@ -31,11 +31,11 @@ extension Precondition {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Injects a fault into a node or a link, or repairs it.
-    package static func inject(_ fault: Fault) -> Mutation {
-        Mutation(
-            words: fault.words, target: ObjectID(vhost: "", name: fault.words.title), changes: [.injectFault],
+    package static func inject(_ fault: Fault) -> ConsoleOrder {
+        ConsoleOrder(
+            words: fault.words, target: ObjectID(vhost: "", name: fault.words.title), operations: [.injectFault],
             logged: fault.logged,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 .injecting(fault, try await ClusterSnapshot.read(endpoint, for: fault))
@@ -55,14 +55,15 @@ extension BlastRadius {
 }
 
 extension Fault {
-    fileprivate var words: Mutation.Words {
+    fileprivate var words: ConsoleOrder.Words {
         switch self {
         case .node(let name, let fault):
-            Mutation.Words(
+            ConsoleOrder.Words(
                 verb: fault.verb, inProgress: fault.inProgress, noun: "node", title: name,
                 button: fault == .powerLoss ? "Cut the power" : nil)
         case .link(let one, let other, let fault):
-            Mutation.Words(verb: fault.rawValue, inProgress: fault.inProgress, noun: "link", title: "\(one) – \(other)")
+            ConsoleOrder.Words(
+                verb: fault.rawValue, inProgress: fault.inProgress, noun: "link", title: "\(one) – \(other)")
         }
     }
 

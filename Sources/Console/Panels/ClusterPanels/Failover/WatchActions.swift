@@ -43,13 +43,13 @@ extension Precondition {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Starts a probe, which measures outages by publishing to its own queues with confirms. Those queues are declared
     /// in `queue.vhost`, and their names begin with `queue.name`.
-    package static func startProbe(_ queue: QueueID) -> Mutation {
-        Mutation(
+    package static func startProbe(_ queue: QueueID) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),
-            target: queue, changes: [.testTraffic],
+            target: queue, operations: [.testTraffic],
             readBlastRadius: { _, _ in .startingProbe },
             perform: { context throws(EndpointError) in
                 guard let probe = try context.console.probe else {
@@ -62,10 +62,10 @@ extension Mutation {
     }
 
     /// Ends the probe and deletes its queues.
-    package static func stopProbe(_ queue: QueueID) -> Mutation {
-        Mutation(
+    package static func stopProbe(_ queue: QueueID) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
-            target: queue, changes: [.endTestTraffic],
+            target: queue, operations: [.endTestTraffic],
             readBlastRadius: { _, _ in
                 BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
             },

@@ -40,39 +40,39 @@ extension PanelContext {
     fileprivate var targetFinding: Finding? { auditItem(list.target)?.finding }
 }
 
-extension Mutation {
-    /// The mutation that prevents the loss which a finding describes.
-    static func fix(_ finding: Finding, byAlternative: Bool = false) -> Mutation {
+extension ConsoleOrder {
+    /// The order that prevents the loss which a finding describes.
+    static func fix(_ finding: Finding, byAlternative: Bool = false) -> ConsoleOrder {
         let chosen = byAlternative ? finding.alternative : nil
-        var mutation = fix(
+        var consoleOrder = fix(
             finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: chosen?.changes ?? finding.changes
         )
         if let label = finding.alternative?.label {
-            mutation.options = [
+            consoleOrder.options = [
                 Option(label: label, isOn: byAlternative, isCondition: false) {
                     fix(finding, byAlternative: !byAlternative)
                 }
             ]
         }
         // The finding no longer exists after the fix, so its detail is to be closed.
-        mutation.removes = AuditResults.Item(content: .finding(finding)).ref
-        return mutation
+        consoleOrder.removes = AuditResults.Item(content: .finding(finding)).ref
+        return consoleOrder
     }
 
-    /// The mutation that makes the changes which an audit or upgrade rule asks for, in their order. `title` names
+    /// The order that makes the changes which an audit or upgrade rule asks for, in their order. `title` names
     /// `target` in the dialog.
     ///
     /// The changes were computed from an earlier reading of the broker. So that they cannot overwrite a newer policy,
     /// they are checked against the broker before the confirmation, and again before they are sent.
-    static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> Mutation {
+    static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> ConsoleOrder {
         @Sendable func requireUpToDate(_ endpoint: any Inspecting) async throws(EndpointError) {
             for change in changes { try await change.checkCurrent(at: endpoint) }
         }
-        return Mutation(
+        return ConsoleOrder(
             words: Words(
                 verb: "fix", inProgress: "Fixing", noun: rule,
                 title: title),
-            target: target, changes: changes.map(\.change),
+            target: target, operations: changes.map(\.operation),
             logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await requireUpToDate(endpoint)

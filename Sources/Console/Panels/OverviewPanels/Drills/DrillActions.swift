@@ -37,14 +37,14 @@ extension PanelContext {
     fileprivate var targetDrill: Drill? { list.target.flatMap { drills[$0] }?.drill }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Runs drills one after the other. If `isHere` is true, they run on the console's broker. Otherwise each runs on a
     /// throw-away cluster of its own.
-    static func runDrills(_ drills: [Drill], isHere: Bool) -> Mutation {
+    static func runDrills(_ drills: [Drill], isHere: Bool) -> ConsoleOrder {
         let title = drills.count == 1 ? drills[0].rawValue : "all drills"
-        return Mutation(
+        return ConsoleOrder(
             words: Words(verb: "run", inProgress: "Running", noun: "drill", title: title),
-            target: ObjectID(vhost: "", name: title), changes: [.testTraffic],
+            target: ObjectID(vhost: "", name: title), operations: [.testTraffic],
             logged: ["on_this_broker": .bool(isHere)],
             readBlastRadius: { _, _ in
                 BlastRadius { _ in
@@ -84,7 +84,7 @@ extension Mutation {
 
     /// Marks the run as ended and, unless it failed or was stopped, shows the worst verdict in the status line.
     private static func effectsAfterRunning(
-        _ drills: [Drill], title: String, _ result: Result<MutationResult, EndpointError>, _ state: any PanelContext
+        _ drills: [Drill], title: String, _ result: Result<OrderResult, EndpointError>, _ state: any PanelContext
     ) -> [PanelEffect] {
         let clearRunning = DrillsPanel.change {
             $0.reports.running = nil

@@ -37,4 +37,4 @@ extension PanelEffect {
     }
 }
 
-extension Mutation.Job { static let drill = Self(name: "drill") }
+extension ConsoleOrder.Job { static let drill = Self(name: "drill") }

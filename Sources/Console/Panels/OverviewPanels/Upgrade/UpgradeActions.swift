@@ -43,27 +43,27 @@ extension Precondition {
 }
 
 extension PanelContext {
-    /// The mutation that fixes an item and thereby takes it off the checklist; nil if the console cannot fix it.
-    fileprivate func fix(_ item: UpgradeChecklist.Item) -> Mutation? {
-        var mutation: Mutation
+    /// The order that fixes an item and thereby takes it off the checklist; nil if the console cannot fix it.
+    fileprivate func fix(_ item: UpgradeChecklist.Item) -> ConsoleOrder? {
+        var consoleOrder: ConsoleOrder
         switch item.fix {
         case nil: return nil
-        case .enableFlag: mutation = .enableFlag(item.id.name)
-        case .convert: mutation = conversion(of: item.id)
-        case .replacePolicy(let policy): mutation = .stripMirroring(leaving: policy)
+        case .enableFlag: consoleOrder = .enableFlag(item.id.name)
+        case .convert: consoleOrder = conversion(of: item.id)
+        case .replacePolicy(let policy): consoleOrder = .stripMirroring(leaving: policy)
         case .changes(let changes):
-            mutation = .fix(item.rule.rawValue, of: "queue \(item.id.name)", item.id, by: changes)
+            consoleOrder = .fix(item.rule.rawValue, of: "queue \(item.id.name)", item.id, by: changes)
         }
-        mutation.removes = UpgradeRow.ref(of: item)
-        return mutation
+        consoleOrder.removes = UpgradeRow.ref(of: item)
+        return consoleOrder
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Replaces a policy with `strippedPolicy`, the same policy without its mirroring keys, or clears it if no key is
     /// left. Fails if the policy has changed since the checklist was read.
-    fileprivate static func stripMirroring(leaving strippedPolicy: PolicyInfo) -> Mutation {
-        var mutation: Mutation =
+    fileprivate static func stripMirroring(leaving strippedPolicy: PolicyInfo) -> ConsoleOrder {
+        var consoleOrder: ConsoleOrder =
             if !strippedPolicy.definition.isEmpty {
                 .setPolicy(strippedPolicy)
             } else if strippedPolicy.isOperator {
@@ -72,8 +72,8 @@ extension Mutation {
                 .clearPolicy(strippedPolicy.id)
             }
         // The policy already exists, so there is no new row to select afterwards.
-        mutation.creates = nil
-        mutation.order.perform = { [perform = mutation.order.perform] context throws(EndpointError) in
+        consoleOrder.creates = nil
+        consoleOrder.order.perform = { [perform = consoleOrder.order.perform] context throws(EndpointError) in
             var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
                 $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
             }
@@ -85,17 +85,17 @@ extension Mutation {
             }
             return try await perform(context)
         }
-        return mutation
+        return consoleOrder
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Enables a RabbitMQ feature flag. Before the confirmation, it checks that the flag can be enabled and that all
     /// nodes run the same release.
-    static func enableFlag(_ name: String) -> Mutation {
-        Mutation(
+    static func enableFlag(_ name: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
-            target: ObjectID(vhost: "", name: name), changes: [.enableFeatureFlag],
+            target: ObjectID(vhost: "", name: name), operations: [.enableFeatureFlag],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let flags = try await (endpoint as? any FeatureInspecting)?.featureFlags()
                 guard let flag = flags?.first(where: { $0.name == name }) else {

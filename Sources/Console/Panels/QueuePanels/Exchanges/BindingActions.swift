@@ -42,11 +42,11 @@ extension PanelContext {
     var targetBinding: BindingInfo? { list.opened == nil ? nil : list.detail.link?.binding }
 }
 
-extension Mutation {
-    package static func bind(_ binding: BindingInfo) -> Mutation {
-        Mutation(
+extension ConsoleOrder {
+    package static func bind(_ binding: BindingInfo) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
-            target: binding.destinationID, changes: [.bind(binding)],
+            target: binding.destinationID, operations: [.bind(binding)],
             logged: binding.logged,
             perform: { context throws(EndpointError) in
                 try await context.endpoint.bind(binding)
@@ -54,10 +54,10 @@ extension Mutation {
             }, evidence: .binding(binding))
     }
 
-    static func unbind(_ binding: BindingInfo) -> Mutation {
-        Mutation(
+    static func unbind(_ binding: BindingInfo) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
-            target: binding.destinationID, changes: [.unbind(binding)],
+            target: binding.destinationID, operations: [.unbind(binding)],
             logged: binding.logged,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {

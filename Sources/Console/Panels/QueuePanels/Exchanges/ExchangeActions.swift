@@ -72,11 +72,11 @@ extension PanelContext {
     var targetExchange: ObjectID? { target(as: ObjectRef.exchange) }
 }
 
-extension Mutation {
-    static func declareExchange(_ id: ObjectID, _ settings: ExchangeSettings) -> Mutation {
-        Mutation(
+extension ConsoleOrder {
+    static func declareExchange(_ id: ObjectID, _ settings: ExchangeSettings) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "declare", inProgress: "Declaring", noun: "exchange", title: id.name),
-            target: id, changes: [.declareExchange(id, settings)],
+            target: id, operations: [.declareExchange(id, settings)],
             logged: [
                 "type": .string(settings.type), "durable": .bool(settings.durable),
                 "auto_delete": .bool(settings.autoDelete), "internal": .bool(settings.internal),
@@ -88,10 +88,10 @@ extension Mutation {
             }, evidence: .exchange(id, exists: true), creates: .exchange(id))
     }
 
-    static func deleteExchange(_ id: ObjectID) -> Mutation {
-        Mutation(
+    static func deleteExchange(_ id: ObjectID) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
-            target: id, changes: [.deleteExchange(id)],
+            target: id, operations: [.deleteExchange(id)],
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
                 let exchange = page.items.first { $0.id == id }
@@ -110,12 +110,12 @@ extension Mutation {
     }
 
     /// Publishes one message to the exchange `id`, and remembers its body for the next publish form.
-    package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> Mutation {
-        Mutation(
+    package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(
                 verb: "publish to", inProgress: "Publishing to", noun: "exchange",
                 title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
-            target: id, changes: [.publish(to: id, key: message.routingKey)],
+            target: id, operations: [.publish(to: id, key: message.routingKey)],
             logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
             request: message,
             readBlastRadius: { _, _ in

@@ -235,26 +235,27 @@ extension Form {
             }
             return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
                 .withPreview
-        }.overAMQP.about(Mutation.holdingSummary)
+        }.overAMQP.about(ConsoleOrder.holdingSummary)
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     fileprivate static let holdingSummary =
         "No consumer gets these messages until you close the browser or are idle for two minutes."
 
-    /// Reads the first messages of a queue and holds them unacked. The mutation keeps running until the held messages
+    /// Reads the first messages of a queue and holds them unacked. The order keeps running until the held messages
     /// are back in their queue.
     ///
     /// - Parameters:
     ///   - lookOrder: Which queue to read, and how many messages.
     ///   - ticket: Identifies this reading.
     ///   - sendBack: The order to send the messages back to their origin once they are read; nil to browse them.
-    package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
+    package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> ConsoleOrder
+    {
         let reading = ReadOrder.queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies)
-        return Mutation(
+        return ConsoleOrder(
             words: Words(verb: "read", inProgress: "Reading", queue: lookOrder.from.name),
-            target: lookOrder.from, changes: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
+            target: lookOrder.from, operations: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
             request: Reading(ticket: ticket, order: sendBack ?? lookOrder),
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
@@ -307,7 +308,7 @@ extension Mutation {
     }
 
     /// Updates the feed and the status line once a reading has ended and its messages are back in their queue.
-    private static func effectsAfterBrowsing(_ result: Result<MutationResult, EndpointError>, _ state: any PanelContext)
+    private static func effectsAfterBrowsing(_ result: Result<OrderResult, EndpointError>, _ state: any PanelContext)
         -> [PanelEffect]
     {
         let effects = MessagesPanel.markFailedIfNeeded(after: result)
@@ -323,14 +324,14 @@ extension Mutation {
         return clearsStatus ? effects + [.status(nil)] : effects
     }
 
-    /// The `request` of a browse mutation. Two mutations with equal requests count as the same change.
+    /// The `request` of a browse order. Two orders with equal requests count as the same change.
     package struct Reading: Hashable, Sendable {
         package let ticket: Ticket
         package let order: MoveOrder
     }
 
     /// Deletes messages that the browser holds.
-    package static func drop(_ choice: MessageChoice) -> Mutation {
+    package static func drop(_ choice: MessageChoice) -> ConsoleOrder {
         var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
         drop.order.readBlastRadius = { _, _ in
             BlastRadius(lostMessages: choice.messages.count) { _ in

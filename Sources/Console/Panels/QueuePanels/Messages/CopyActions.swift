@@ -7,37 +7,37 @@ package import WarrenMessagesModel
 package import WarrenPanelKit
 import WarrenTerminal
 
-extension Mutation {
+extension ConsoleOrder {
     /// Adjusts a purge or deletion that kept a copy to what actually happened: the queue may not have been deleted, and
     /// there may be no messages to restore.
-    package func adjusted(to tally: MoveTally) -> Mutation {
-        var mutation = self
+    package func adjusted(to tally: MoveTally) -> ConsoleOrder {
+        var consoleOrder = self
         // After a problem, assume that the queue still exists. The undo then needs only its last step, the restore.
         if tally.problem != nil, let restore = undo?.steps.last {
-            mutation.removes = nil
-            mutation.undo = .restoring(restore, to: order.target)
+            consoleOrder.removes = nil
+            consoleOrder.undo = .restoring(restore, to: order.target)
         }
-        if tally.moved == 0 { mutation.undo?.steps.removeAll { $0.restore != nil } }
-        return mutation
+        if tally.moved == 0 { consoleOrder.undo?.steps.removeAll { $0.restore != nil } }
+        return consoleOrder
     }
 
     /// This purge or deletion, changed to move the messages into `copy` first.
-    func keeping(_ copy: QueueCopy) -> Mutation {
-        var withCopy = Mutation.move(copy.order)
+    func keeping(_ copy: QueueCopy) -> ConsoleOrder {
+        var withCopy = ConsoleOrder.move(copy.order)
         withCopy.order = order.kind == .purge ? copy.purge : copy.delete(inPlaceOf: order)
         withCopy.removes = removes
         return withCopy
     }
 
     /// Adds the option "keep a copy" to the confirmation of this purge or deletion, unless `copy` is nil.
-    func offeringCopy(_ copy: QueueCopy?) -> Mutation {
+    func offeringCopy(_ copy: QueueCopy?) -> ConsoleOrder {
         guard let copy else { return self }
         var offer = self
         let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
                 var withCopy = keeping(copy)
-                // Turning the option off again leads back to this mutation.
+                // Turning the option off again leads back to this order.
                 withCopy.options = [Option(label: label, isOn: true, isCondition: false) { offeringCopy(copy) }]
                 return withCopy
             })
@@ -47,7 +47,9 @@ extension Mutation {
 
 extension Undo {
     /// The steps as the console sends them. A restore shows its progress, like any other move.
-    package var mutations: [Mutation] { steps.map { step in step.restore.map { .move($0) } ?? Mutation(step) } }
+    package var consoleOrders: [ConsoleOrder] {
+        steps.map { step in step.restore.map { .move($0) } ?? ConsoleOrder(step) }
+    }
 }
 
 extension PanelContext {
@@ -183,12 +185,12 @@ struct ListCopies: PanelRequest {
 
     /// Deletes a copy from the disk. If some of its messages exist nowhere else, the user must type its name to
     /// confirm.
-    private func removal(of file: CopyFile) -> Mutation {
-        Mutation(
-            words: Mutation.Words(
+    private func removal(of file: CopyFile) -> ConsoleOrder {
+        ConsoleOrder(
+            words: ConsoleOrder.Words(
                 verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: file.path).lastPathComponent
             ),
-            target: ObjectID(vhost: "", name: file.path), changes: [],
+            target: ObjectID(vhost: "", name: file.path), operations: [],
             readBlastRadius: { _, _ in
                 // A file has a `TakenFile` marker until all the messages that were taken from the broker are restored.
                 let isOnlyCopy = TakenFile(path: file.path) != nil

@@ -139,9 +139,9 @@ struct CountTaken: PanelRequest {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Moves the held messages and then the rest of their queue to a file, and opens that file.
-    fileprivate static func emptyQueue(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
+    fileprivate static func emptyQueue(_ feed: MessageFeed, to copy: QueueCopy) -> ConsoleOrder {
         let queue = copy.queue
         let heldMessages = feed.log.all.map(\.message)
         var wholeQueueOrder = MoveOrder(from: queue, to: .file(copy.path))
@@ -161,10 +161,10 @@ extension Mutation {
             return neededBytes
         }
 
-        let move = Mutation.move(order, heldBy: feed.ticket)
-        return Mutation(
+        let move = ConsoleOrder.move(order, heldBy: feed.ticket)
+        return ConsoleOrder(
             words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
-            target: queue, changes: move.changes, logged: move.logged, request: order,
+            target: queue, operations: move.operations, logged: move.logged, request: order,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let neededText = Figures.bytes(try await checkConsumersAndSpace(endpoint))
                 let freeText = Figures.bytes(DiskSpace(at: copy.path)?.freeBytes)
@@ -219,7 +219,7 @@ extension Mutation {
     /// Returns this move, extended to warn about earlier restores of the same file and to record which messages it has
     /// restored. Returns the move unchanged if the chosen messages are not from a file. `notes` is the directory in
     /// which restores record their progress.
-    func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
+    func restoring(_ choice: MessageChoice, notes: String?) -> ConsoleOrder {
         guard let path = choice.file, let order = self.order.request as? MoveOrder else { return self }
         let trackedFile = notes.map { RestoreFile(path: path, notes: $0) }
         var restore = self

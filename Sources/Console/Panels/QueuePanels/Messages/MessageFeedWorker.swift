@@ -10,7 +10,7 @@ import WarrenTopology
 /// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.
 package enum ReadCommand: PanelRequest {
     /// End the previous reading and begin to read a stream. Tailing an exchange has no such command: it declares a
-    /// queue, so it is started by a ``Mutation``.
+    /// queue, so it is started by a ``ConsoleOrder``.
     case begin(Ticket, QueueID, StreamStart)
     /// End the previous reading and begin to search a file.
     case search(Ticket, ReadOrder)
@@ -166,7 +166,7 @@ final class MessageFeedWorker: Worker {
     /// `mayUseManagement` is true, the messages are fetched through the management API instead.
     func browse(
         _ lookOrder: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
-    ) async throws(EndpointError) -> MutationResult {
+    ) async throws(EndpointError) -> OrderResult {
         do throws(EndpointError) {
             try await begin(
                 .queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies), ticket,
@@ -191,7 +191,7 @@ final class MessageFeedWorker: Worker {
     /// Fetches messages for viewing only. The broker requeues them at once. `reason` says why AMQP could not be used.
     private func fetchViaManagement(
         _ lookOrder: MoveOrder, _ ticket: Ticket, because reason: String, at endpoint: PollingClient.Endpoint
-    ) async throws(EndpointError) -> MutationResult {
+    ) async throws(EndpointError) -> OrderResult {
         let id = lookOrder.from
         let messages = try await endpoint.getMessages(
             vhost: id.vhost, queue: id.name, count: min(lookOrder.count, Self.maxFetched), mode: .requeue,

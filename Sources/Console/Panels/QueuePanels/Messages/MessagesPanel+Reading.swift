@@ -23,8 +23,8 @@ extension PanelContext {
     /// Starts tailing an exchange. It asks for confirmation first if the tail includes unroutable messages, because
     /// publishers then no longer get those back.
     func tail(_ order: TailOrder) -> [PanelEffect] {
-        let mutation = Mutation.tail(order, newTicket)
-        return [order.takesUnroutable ? .confirm(mutation) : .send(mutation)]
+        let consoleOrder = ConsoleOrder.tail(order, newTicket)
+        return [order.takesUnroutable ? .confirm(consoleOrder) : .send(consoleOrder)]
     }
 
     /// Clears the status line, opens the Messages panel and starts reading a stream at `start`.
@@ -96,8 +96,8 @@ extension MessageFeed {
 
 /// Handling the events and key presses of a running reading.
 extension MessagesPanel {
-    /// Marks the reading as failed if the mutation that should have started it failed.
-    static func markFailedIfNeeded(after result: Result<MutationResult, EndpointError>) -> [PanelEffect] {
+    /// Marks the reading as failed if the order that should have started it failed.
+    static func markFailedIfNeeded(after result: Result<OrderResult, EndpointError>) -> [PanelEffect] {
         guard case .failure(let error) = result else { return [] }
         return [change { $0.feed?.phase = .failed(error.message) }]
     }

@@ -156,13 +156,13 @@ extension Precondition {
     }
 }
 
-extension Mutation {
-    /// Begins a tail of an exchange. The mutation is complete once the temporary queue is bound, but the tail
+extension ConsoleOrder {
+    /// Begins a tail of an exchange. The order is complete once the temporary queue is bound, but the tail
     /// continues. `ticket` identifies the ``MessageFeed`` that receives the messages.
-    static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
-        Mutation(
+    static func tail(_ order: TailOrder, _ ticket: Ticket) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
-            target: order.exchange, changes: [.tail(order)],
+            target: order.exchange, operations: [.tail(order)],
             logged: [
                 "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
             ],

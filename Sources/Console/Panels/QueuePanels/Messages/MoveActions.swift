@@ -31,12 +31,12 @@ extension Action {
         })
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Moves, copies, saves, restores or drops messages in the background. If the message browser already holds these
     /// messages unacked, `holder` is the ticket of its ``MessageFeed``. `summary` is the first sentence of the
     /// confirmation.
-    package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
-        var move = Mutation(.move(order, summary: summary))
+    package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> ConsoleOrder {
+        var move = ConsoleOrder(.move(order, summary: summary))
         if let holder {
             move.order.perform = { context throws(EndpointError) in
                 let holdingMover = try context.console.worker(MessageFeedWorker.self).mover(of: holder)

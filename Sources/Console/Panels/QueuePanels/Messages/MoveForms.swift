@@ -35,10 +35,10 @@ extension Form {
             }
             order.count = count
             order.safetyCopies = safetyCopies(copies, fields)
-            guard order.target == .origin else { return Mutation.move(order).withPreview }
+            guard order.target == .origin else { return ConsoleOrder.move(order).withPreview }
             // Each message names its own origin, so the messages must be read before the move can be confirmed.
             let readingOrder = order.look
-            return Mutation.browse(readingOrder, ticket, for: order).withPreview
+            return ConsoleOrder.browse(readingOrder, ticket, for: order).withPreview
         }.overAMQP
     }
 

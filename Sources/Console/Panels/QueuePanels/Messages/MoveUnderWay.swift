@@ -36,7 +36,7 @@ extension PanelEffect {
     }
 }
 
-extension Mutation.Job { static let move = Self(name: "move") }
+extension ConsoleOrder.Job { static let move = Self(name: "move") }
 
 extension Precondition {
     static let noRunningMove = Precondition { state in

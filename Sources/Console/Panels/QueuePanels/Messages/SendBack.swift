@@ -30,7 +30,7 @@ extension MessageFeed {
             let needsConfirmation = hold?.isHarmedByReturn != true
             // Only the confirmation shows the user where each message goes.
             order.isReviewed = needsConfirmation
-            let move = Mutation.move(order, heldBy: ticket)
+            let move = ConsoleOrder.move(order, heldBy: ticket)
             return [needsConfirmation ? .confirm(move) : .send(move)]
         }
         if sendBack.hasOfferedMove {

@@ -65,11 +65,11 @@ extension PanelContext {
     }
 }
 
-extension Mutation {
-    package static func setPolicy(_ policy: PolicyInfo) -> Mutation {
-        Mutation(
+extension ConsoleOrder {
+    package static func setPolicy(_ policy: PolicyInfo) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
-            target: policy.id, changes: [.setPolicy(policy)],
+            target: policy.id, operations: [.setPolicy(policy)],
             logged: [
                 "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
                 "priority": .integer(policy.priority), "definition": .object(policy.definition),
@@ -85,10 +85,10 @@ extension Mutation {
             }, evidence: .policy(policy), creates: policy.ref)
     }
 
-    package static func clearPolicy(_ id: ObjectID) -> Mutation {
-        Mutation(
+    package static func clearPolicy(_ id: ObjectID) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
-            target: id, changes: [.clearPolicy(id, isOperator: false)],
+            target: id, operations: [.clearPolicy(id, isOperator: false)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await .clearing(policy: id, isOperator: false, at: endpoint)
             },
@@ -99,14 +99,14 @@ extension Mutation {
             evidence: .targetIsGone, removes: .policy(id))
     }
 
-    package static func clearOperatorPolicy(_ id: ObjectID) -> Mutation {
-        var mutation = clear(
+    package static func clearOperatorPolicy(_ id: ObjectID) -> ConsoleOrder {
+        var consoleOrder = clear(
             "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
         ) { endpoint throws(EndpointError) in
             try await .clearing(policy: id, isOperator: true, at: endpoint)
         }
-        mutation.removes = .operatorPolicy(id)
-        return mutation
+        consoleOrder.removes = .operatorPolicy(id)
+        return consoleOrder
     }
 }
 

@@ -36,8 +36,8 @@ extension QueueCheck {
 }
 
 extension PanelContext {
-    /// The mutation that converts a queue to a quorum queue in the background, or resumes an interrupted conversion.
-    package func conversion(of id: QueueID) -> Mutation {
+    /// The order that converts a queue to a quorum queue in the background, or resumes an interrupted conversion.
+    package func conversion(of id: QueueID) -> ConsoleOrder {
         .convert(Conversion.order(for: id, safetyCopies: newCopiesDirectory))
     }
 
@@ -52,7 +52,7 @@ extension PanelContext {
         // once.
         let ids = Set(convertibleQueues.map { ConversionNames($0.id).queue }).sorted()
         let variant = BulkDialog.Variant(
-            mutations: ids.map(conversion),
+            consoleOrders: ids.map(conversion),
             words: { _ in
                 [
                     "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
@@ -63,11 +63,11 @@ extension PanelContext {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Converts a classic queue to a quorum queue. `order` comes from ``Conversion/order(for:safetyCopies:)``. The
     /// console treats the conversion as a move of messages, and shows its progress in the same way.
-    package static func convert(_ order: MoveOrder) -> Mutation {
-        var conversion = Mutation.move(order)
+    package static func convert(_ order: MoveOrder) -> ConsoleOrder {
+        var conversion = ConsoleOrder.move(order)
         conversion.order = .convert(order)
         return conversion
     }

@@ -50,13 +50,13 @@ private enum QueueChange: String {
 
     /// Returns the purge or deletion of a queue. If `copy` is given, its confirmation offers to keep a copy of the
     /// messages.
-    func mutation(_ id: QueueID, offering copy: QueueCopy? = nil) -> Mutation {
+    func consoleOrder(_ id: QueueID, offering copy: QueueCopy? = nil) -> ConsoleOrder {
         self == .purge ? .purgeQueue(id, copy: copy) : .deleteQueue(id, ifEmpty: false, ifUnused: false, copy: copy)
     }
 
     /// Returns the purge or deletion that first moves the queue's messages into `copy`.
-    func mutation(keeping copy: QueueCopy) -> Mutation {
-        mutation(copy.queue).keeping(copy)
+    func consoleOrder(keeping copy: QueueCopy) -> ConsoleOrder {
+        consoleOrder(copy.queue).keeping(copy)
     }
 
 }
@@ -68,7 +68,7 @@ extension PanelContext {
             return act(on: targetQueue) { id in
                 // Messages cannot be moved out of a stream, so no copy is offered for one.
                 let offeredCopy = knownQueue?.isStream == true ? nil : copy(of: id)
-                return [.confirm(change.mutation(id, offering: offeredCopy))]
+                return [.confirm(change.consoleOrder(id, offering: offeredCopy))]
             }
         }
         return [.confirmAll(bulkQuestion(change, checks))]
@@ -95,7 +95,9 @@ extension PanelContext {
 
         let ids = eligibleQueues.map(\.id)
         let typingReason = reasonForTypedConfirmation(of: eligibleQueues, totals)
-        let withoutCopies = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
+        let withoutCopies = BulkDialog.Variant(
+            consoleOrders: ids.map { change.consoleOrder($0) }, typingReason: typingReason
+        ) {
             age in ["\(loss) (as listed \(age) ago)."] + extraSentences
         }
         let verb = change.rawValue.capitalizedFirst
@@ -139,7 +141,7 @@ extension PanelContext {
         if change == .delete, queues.contains(where: { $0.type == .quorum }) {
             sentences.append("A message that is published to a quorum queue at the last moment is lost.")
         }
-        return BulkDialog.Variant(mutations: copies.map(change.mutation(keeping:))) { [sentences] _ in
+        return BulkDialog.Variant(consoleOrders: copies.map(change.consoleOrder(keeping:))) { [sentences] _ in
             sentences + refusalSentences
         }
     }

@@ -29,7 +29,7 @@ extension Form {
             ], at: now
         ) { fields throws(Problem) in
             let order = try queue(fields).order
-            return Mutation(order, creates: .queue(order.target)).withPreview
+            return ConsoleOrder(order, creates: .queue(order.target)).withPreview
         }
         .about { (try? queue($0).sentences) ?? [] }
     }

@@ -17,11 +17,11 @@ extension Precondition {
     }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// Moves leaders of quorum queues until no node leads many more than another.
-    package static let rebalance = Mutation(
+    package static let rebalance = ConsoleOrder(
         words: Words(verb: "spread", inProgress: "Spreading", noun: "leaders", title: "the leaders of quorum queues"),
-        target: ObjectID(vhost: "", name: "the leaders of quorum queues"), changes: [.moveLeaders],
+        target: ObjectID(vhost: "", name: "the leaders of quorum queues"), operations: [.moveLeaders],
         readBlastRadius: { endpoint, _ throws(EndpointError) in
             .rebalancing(try await ClusterSnapshot.readLeaders(endpoint))
         },

@@ -101,12 +101,12 @@ extension Precondition {
     }.asPrecondition
 }
 
-extension Mutation {
-    static func addReplica(_ id: QueueID, node: String) -> Mutation {
-        Mutation(
+extension ConsoleOrder {
+    static func addReplica(_ id: QueueID, node: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(
                 verb: "add member to", inProgress: "Adding a member to", queue: "\(id.name) on \(node)"),
-            target: id, changes: [.rearrangeReplicas],
+            target: id, operations: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)
@@ -115,12 +115,12 @@ extension Mutation {
             }, evidence: .member(of: id, node: node, exists: true))
     }
 
-    static func removeReplica(_ id: QueueID, node: String) -> Mutation {
-        Mutation(
+    static func removeReplica(_ id: QueueID, node: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(
                 verb: "remove member from", inProgress: "Removing a member from",
                 queue: "\(id.name) on \(node)"),
-            target: id, changes: [.rearrangeReplicas],
+            target: id, operations: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             refusal: { state in
                 // Other members may have gone down since the form was opened.
@@ -137,12 +137,12 @@ extension Mutation {
     }
 
     /// Moves a quorum queue's leader to the member on a node.
-    package static func transferLeader(_ id: QueueID, to node: String) -> Mutation {
-        Mutation(
+    package static func transferLeader(_ id: QueueID, to node: String) -> ConsoleOrder {
+        ConsoleOrder(
             words: Words(
                 verb: "move leader of", inProgress: "Moving the leader of",
                 queue: "\(id.name) to \(node)"),
-            target: id, changes: [.moveLeaders],
+            target: id, operations: [.moveLeaders],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)
@@ -153,11 +153,11 @@ extension Mutation {
 }
 
 extension PanelContext {
-    /// Opens a form with a choice of nodes, or refuses if there are none. `make` builds the mutation for the chosen
+    /// Opens a form with a choice of nodes, or refuses if there are none. `make` builds the order for the chosen
     /// node.
     fileprivate func chooseNode(
         among nodes: [String], _ title: String, verb: String, warning: String?,
-        make: @escaping @Sendable (String) -> Mutation
+        make: @escaping @Sendable (String) -> ConsoleOrder
     ) -> [PanelEffect] {
         guard !nodes.isEmpty else { return [.refuse("\(title): no node is available.")] }
         return [

@@ -1,6 +1,6 @@
 package import WarrenMessagesModel
 
-package enum MutationResult: Hashable, Sendable {
+package enum OrderResult: Hashable, Sendable {
     /// The broker accepted it.
     case accepted
     /// This number of messages was removed.

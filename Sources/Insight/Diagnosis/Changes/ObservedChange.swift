@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
 /// A difference between two complete readings of a broker, such as a deleted queue. The broker does not say who made it.
-package struct BrokerChange: Hashable, Sendable, Codable {
+package struct ObservedChange: Hashable, Sendable, Codable {
     enum Kind: String, Sendable, Codable { case vhost, queue, exchange, binding, policy, consumers, backlog }
 
     /// Counts the changes of one diagnosis, from 1.
@@ -32,7 +32,7 @@ extension Problem {
 
     /// Adds the changes that came shortly before this problem and concern its objects. The evidence for a loss is a rate
     /// that may have been harmless until such a change, so the problem is then dated from the change.
-    mutating func cite(_ changes: [BrokerChange], _ facts: Facts) {
+    mutating func cite(_ changes: [ObservedChange], _ facts: Facts) {
         guard severity > .info, !changes.isEmpty else { return }
         defer { if precedingChanges.contains(where: { $0.seenAt == begin }) { chart?.clearLosses(before: begin) } }
         let related = objects + objects.flatMap { facts.deadLetterPath(of: $0) }
@@ -51,7 +51,7 @@ extension Problem {
     }
 }
 
-extension BrokerChange {
+extension ObservedChange {
     fileprivate var mayCauseLoss: Bool {
         switch kind {
         case .policy: true

@@ -7,19 +7,19 @@ import WarrenMonitor
 
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 
-extension Mutation {
+extension ConsoleOrder {
     /// Creates the change that removes one setting. Its confirmation dialog shows the result of `read`. `noun` is the
     /// kind of setting, such as "user", and `title` is its display name if that differs from its name.
     package static func clear(
         _ noun: String, _ id: Setting.ID, title: String? = nil,
         read: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
-    ) -> Mutation {
+    ) -> ConsoleOrder {
         let (verb, inProgress) = id.kind == .user ? ("delete", "Deleting") : ("clear", "Clearing")
         // The ID of a topic permission has the name of its exchange as its detail.
         let logged: [String: JSONValue] = id.detail.map { ["exchange": .string($0)] } ?? [:]
-        return Mutation(
+        return ConsoleOrder(
             words: Words(verb: verb, inProgress: inProgress, noun: noun, title: title ?? id.name),
-            target: ObjectID(vhost: id.vhost, name: id.name), changes: [.clear(id)],
+            target: ObjectID(vhost: id.vhost, name: id.name), operations: [.clear(id)],
             logged: logged,
             readBlastRadius: { endpoint, _ throws(EndpointError) in try await read(endpoint) },
             perform: { context throws(EndpointError) in
@@ -72,7 +72,7 @@ package struct LimitChanges: Hashable, Sendable {
     }
 
     /// The changes to make on the broker. `setting` turns a limit into a user limit or a vhost limit.
-    package func changes(as setting: (LimitInfo) -> Setting) -> [Change] {
+    package func operations(as setting: (LimitInfo) -> Setting) -> [BrokerOperation] {
         changed.map { .set(setting($0)) } + removed.map { .clear(setting($0).id) }
     }
 

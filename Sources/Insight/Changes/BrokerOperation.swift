@@ -2,11 +2,11 @@ package import WarrenAudit
 package import WarrenManagementModel
 package import WarrenMessagesModel
 
-/// Something that Warren does to a broker, or proposes to do.
+/// One elementary thing that Warren does to a broker. A ``ChangeOrder`` consists of one or more.
 ///
 /// ``SideEffects/read(_:at:)`` predicts the consequences. ``SideEffectFinder`` switches over these cases without a
 /// default, so a new case does not compile until its side effects are defined.
-package enum Change: Sendable {
+package enum BrokerOperation: Sendable {
     case declareQueue(QueueID, QueueSettings)
     case purgeQueue(QueueID)
     case deleteQueue(QueueID)
@@ -46,7 +46,7 @@ package enum Change: Sendable {
 }
 
 extension FixStep {
-    package var change: Change {
+    package var operation: BrokerOperation {
         switch self {
         case .declareQueue(let id, let arguments): .declareQueue(id, QueueSettings(arguments: arguments))
         case .declareFanout(let id): .declareExchange(id, ExchangeSettings(type: "fanout"))

@@ -6,7 +6,7 @@ package import WarrenMonitor
 
 /// A ``ChangeOrder`` with what the console shows and does around it. The order's properties can be read directly.
 @dynamicMemberLookup
-package struct Mutation: Sendable {
+package struct ConsoleOrder: Sendable {
     package var order: ChangeOrder
     /// Whether the change's form previews its blast radius, so that no separate confirmation is
     /// needed.
@@ -24,7 +24,7 @@ package struct Mutation: Sendable {
     /// quitting cancel a job.
     package var job: Job?
     /// What the console does when the change has ended, after it has set the status message.
-    package var didEnd: @Sendable (any PanelContext, Result<MutationResult, EndpointError>) -> [PanelEffect] = { _, _ in
+    package var didEnd: @Sendable (any PanelContext, Result<OrderResult, EndpointError>) -> [PanelEffect] = { _, _ in
         []
     }
     /// The object that the change creates. If the change came from a form, the new object's row is then selected.
@@ -41,7 +41,7 @@ package struct Mutation: Sendable {
 
     /// Creates the order too, for a change that only the console offers.
     package init(
-        words: Words, target: ObjectID, changes: [Change], logged: [String: JSONValue] = [:],
+        words: Words, target: ObjectID, operations: [BrokerOperation], logged: [String: JSONValue] = [:],
         request: (any Hashable & Sendable)? = nil,
         readBlastRadius: @escaping ChangeOrder.Describe = { _, _ in
             BlastRadius { _ in [] }
@@ -50,12 +50,12 @@ package struct Mutation: Sendable {
         willStart: @escaping @Sendable (any PanelContext) -> [PanelEffect] = { _ in [] },
         perform: @escaping ChangeOrder.Work,
         evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false, job: Job? = nil,
-        didEnd: @escaping @Sendable (any PanelContext, Result<MutationResult, EndpointError>) -> [PanelEffect] = {
+        didEnd: @escaping @Sendable (any PanelContext, Result<OrderResult, EndpointError>) -> [PanelEffect] = {
             _, _ in []
         }, creates: ObjectRef? = nil, removes: ObjectRef? = nil
     ) {
         order = ChangeOrder(
-            words: words, target: target, changes: changes, logged: logged, request: request,
+            words: words, target: target, operations: operations, logged: logged, request: request,
             readBlastRadius: readBlastRadius, perform: perform, evidence: evidence, onlyReads: onlyReads,
             usesAMQP: usesAMQP)
         self.options = options
@@ -89,9 +89,11 @@ package struct Mutation: Sendable {
         /// object again.
         package var isCondition: Bool
         /// The same change with this switch toggled.
-        package let toggled: @Sendable () -> Mutation
+        package let toggled: @Sendable () -> ConsoleOrder
 
-        package init(label: String, isOn: Bool, isCondition: Bool = true, toggled: @escaping @Sendable () -> Mutation) {
+        package init(
+            label: String, isOn: Bool, isCondition: Bool = true, toggled: @escaping @Sendable () -> ConsoleOrder
+        ) {
             self.label = label
             self.isOn = isOn
             self.isCondition = isCondition
@@ -100,27 +102,27 @@ package struct Mutation: Sendable {
     }
 
     /// The change to send once the user has confirmed `radius`, with the undo that was read.
-    package func confirmed(after radius: BlastRadius) -> Mutation {
-        var mutation = self
-        mutation.order = order.confirmed(after: radius)
-        mutation.undo = radius.undo
-        return mutation
+    package func confirmed(after radius: BlastRadius) -> ConsoleOrder {
+        var consoleOrder = self
+        consoleOrder.order = order.confirmed(after: radius)
+        consoleOrder.undo = radius.undo
+        return consoleOrder
     }
 }
 
-extension Mutation: Hashable {
+extension ConsoleOrder: Hashable {
     /// Whether both ask the broker for the same thing.
-    package static func == (left: Mutation, right: Mutation) -> Bool { left.order == right.order }
+    package static func == (left: ConsoleOrder, right: ConsoleOrder) -> Bool { left.order == right.order }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(order) }
 }
 
-extension Mutation {
+extension ConsoleOrder {
     /// The same change with ``hasPreview`` set, so that its form shows the effects. If the user submits the form before
     /// there was time to read the preview, a confirmation dialog shows any warnings instead.
-    package var withPreview: Mutation {
-        var mutation = self
-        mutation.hasPreview = true
-        return mutation
+    package var withPreview: ConsoleOrder {
+        var consoleOrder = self
+        consoleOrder.hasPreview = true
+        return consoleOrder
     }
 }

@@ -3,26 +3,28 @@ package import WarrenChanges
 package import WarrenManagementModel
 package import WarrenPanelKit
 
-extension Mutation {
-    package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
-        Mutation(.declareQueue(id, settings), creates: .queue(id))
+extension ConsoleOrder {
+    package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> ConsoleOrder {
+        ConsoleOrder(.declareQueue(id, settings), creates: .queue(id))
     }
 
     /// Purges a queue. Unless `copy` is nil, the confirmation offers to save the messages to that file first.
-    package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
+    package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> ConsoleOrder {
         purgeQueue(id).offeringCopy(copy)
     }
 
     /// Removes a queue's ready messages.
-    package static func purgeQueue(_ id: QueueID) -> Mutation { Mutation(.purgeQueue(id)) }
+    package static func purgeQueue(_ id: QueueID) -> ConsoleOrder { ConsoleOrder(.purgeQueue(id)) }
 
     /// Deletes a queue with its messages. `ifEmpty` and `ifUnused` restrict the deletion to an empty or unused queue.
-    /// Each is an option in the confirmation, and toggling it builds the mutation anew. Without either restriction, the
+    /// Each is an option in the confirmation, and toggling it builds the order anew. Without either restriction, the
     /// confirmation also offers to keep the messages in `copy`.
-    package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
-        Mutation(
+    package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil)
+        -> ConsoleOrder
+    {
+        ConsoleOrder(
             words: Words(verb: "delete", inProgress: "Deleting", queue: id.name),
-            target: id, changes: [.deleteQueue(id)],
+            target: id, operations: [.deleteQueue(id)],
             logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
@@ -86,7 +88,7 @@ extension Undo {
             durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
             type: queue.type == .classic ? nil : queue.type, arguments: queue.arguments)
         let declarations = exchanges.map {
-            Mutation.declareExchange(
+            ConsoleOrder.declareExchange(
                 $0.id,
                 ExchangeSettings(
                     type: $0.type ?? "direct", durable: $0.durable ?? true, autoDelete: true,
@@ -99,7 +101,8 @@ extension Undo {
             sentences: [
                 "Restores the queue\(exchangesText) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
-            ], steps: [.restoreQueue(queue.id, settings)] + (declarations + bindings.map(Mutation.bind)).map(\.order),
+            ],
+            steps: [.restoreQueue(queue.id, settings)] + (declarations + bindings.map(ConsoleOrder.bind)).map(\.order),
             refusal: queue.exclusive == true
                 ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
     }
